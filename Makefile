@@ -210,7 +210,7 @@ AS_NEEDED      := -Wl,--as-needed
 ORIGIN         := $$ORIGIN
 CXX_LIBRARY    := -lstdc++
 WRAP_MARK      := -Wl,--wrap=_mark_point
-WRAP_LOCKS     := -Wl,--wrap=pthread_mutex_lock,--wrap=pthread_mutex_unlock,-u,__wrap_pthread_mutex_lock
+WRAP_LOCKS     := -Wl,--wrap=pthread_mutex_lock,--wrap=pthread_mutex_trylock,--wrap=pthread_mutex_unlock,-u,__wrap_pthread_mutex_lock
 SQLITE_OBJECTS := $(B)/obj/sqlite.o
 endif
 

@@ -9,13 +9,20 @@ static unsigned held; /* by all fibers */
 
 /* NOLINTBEGIN: the linker chooses these names */
 int __wrap_pthread_mutex_lock(pthread_mutex_t *mutex);
+int __real_pthread_mutex_trylock(pthread_mutex_t *mutex), __wrap_pthread_mutex_trylock(pthread_mutex_t *mutex);
 int __real_pthread_mutex_unlock(pthread_mutex_t *mutex), __wrap_pthread_mutex_unlock(pthread_mutex_t *mutex);
 
 int __wrap_pthread_mutex_lock(pthread_mutex_t *mutex) {
     if (held == 0) sim_preempt_point();
     held++;
-    const int rc = pthread_mutex_trylock(mutex);
+    const int rc = __real_pthread_mutex_trylock(mutex);
     assert(rc == 0); /* there is one real thread, so it would wait for ever */
+    return rc;
+}
+
+int __wrap_pthread_mutex_trylock(pthread_mutex_t *mutex) {
+    const int rc = __real_pthread_mutex_trylock(mutex);
+    held += rc == 0;
     return rc;
 }
 

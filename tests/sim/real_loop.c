@@ -6,7 +6,8 @@
  *     the clock        virtual time
  *     io/standin.c     a fiber that takes over after one or two periods
  *
- * The loop's own thread, the owner, is a fiber too. It steps aside before, between and after the steps of an inline job. */
+ * The loop's own thread, the owner, is a fiber too. It steps aside before, between and after the steps of an inline job.
+ * A borrower runs between the fibers, in one piece. */
 #include "sim/real_loop.h"
 
 #include <assert.h>
@@ -46,9 +47,10 @@ static struct {
     base_event events[EVENTS_MAX];
     unsigned event_count;
     uint64_t places;
-    bool broken, woken;
+    bool broken, woken, lends, is_borrowed;
     struct {
         chronik_watch *watch;
+        chronik_post post;            /* of a borrower */
         void (*run)(void *arg), *arg; /* NULL: no call waits */
     } client;
     struct {
@@ -58,7 +60,7 @@ static struct {
     } standin;
 } real;
 
-static struct { uint64_t jobs, takeovers; } totals;
+static struct { uint64_t jobs, takeovers, loans; } totals;
 
 /* ---- threads ---------------------------------------------------------------------------------------------------- */
 
@@ -104,6 +106,7 @@ static void standin_main(sim_world *world) {
 /* ---- the base --------------------------------------------------------------------------------------------------- */
 
 static base_event *event_of(const struct event *key) {
+    assert(!real.is_borrowed); /* the owner is inside libevent */
     unsigned n = 0;
     while (n < real.event_count && real.events[n].key != key) n++;
     assert(n < real.event_count);
@@ -300,11 +303,24 @@ static void client_serve(void *arg, unsigned events) {
     if (run) run(real.client.arg);
 }
 
-/* The test's calls arrive like requests on a socket. */
+static void borrower_serve(chronik_post *post) {
+    (void)post;
+    sim_trace(real.world, "a caller borrows the loop");
+    totals.loans++;
+
+    real.is_borrowed = real.world->in_loop = true;
+    client_serve(NULL, 0);
+    real.is_borrowed = real.world->in_loop = false;
+}
+
+/* The test's calls borrow the loop, or arrive like requests on a socket. */
 static void client_call(sim_world *world, void (*run)(void *arg), void *arg) {
     const uint64_t until_ns = world->now_ns + CLIENT_WAIT_MAX_NS;
     real.client.run = run;
     real.client.arg = arg;
+    if (real.lends && !sim_chance(world, 4) && cnk_event_loop_borrow(&world->loops[0].handle, &real.client.post))
+        return;
+
     poll_update();
     while (real.client.run && (!world->dead || world->limping)) {
         assert(world->now_ns <= until_ns); /* neither the owner nor the stand-in runs the loop */
@@ -328,7 +344,7 @@ bool sim_seed_is_inline(uint64_t seed) {
     return seed >= SIM_INLINE_SEEDS_FROM;
 }
 
-void sim_real_loop_begin(sim_world *world) {
+void sim_real_loop_begin(sim_world *world, uint64_t seed) {
     assert(!real.world && world->options.loops == 1);
     real.world = world;
     int rc = cnk_event_loop_new((struct event_base *)(void *)real.events, NULL, &real.loop);
@@ -337,6 +353,9 @@ void sim_real_loop_begin(sim_world *world) {
     rc = loop->ops->watch_new(loop->self, CLIENT_FD, client_serve, NULL, &real.client.watch);
     assert(rc == 0);
     loop->ops->watch_set(loop->self, real.client.watch, CHRONIK_WATCH_READ);
+    real.lends = seed >= SIM_PACED_SEEDS_END ? seed % 7 == 1 : seed >= SIM_BORROWED_SEEDS_FROM;
+    real.client.post.run = borrower_serve;
+    cnk_event_loop_lend(real.loop, real.lends);
     world->loops[0].handle = *loop;
     world->real_loop.call = client_call;
     world->real_loop.end = loop_end;
@@ -351,4 +370,5 @@ void sim_real_loop_print_totals(void) {
     if (totals.jobs == 0) return;
     printf("; %llu jobs inline, %llu with the stand-in", (unsigned long long)totals.jobs,
            (unsigned long long)totals.takeovers);
+    if (totals.loans > 0) printf("; %llu calls borrowed the loop", (unsigned long long)totals.loans);
 }

@@ -1504,7 +1504,7 @@ static bool consume_all(sim *t) {
 
 static void boot(sim *t) {
     sim_node_boot(&t->node);
-    if (sim_seed_is_inline(t->seed) && t->node.shards == 1) sim_real_loop_begin(t->node.world);
+    if (sim_seed_is_inline(t->seed) && t->node.shards == 1) sim_real_loop_begin(t->node.world, t->seed);
     for (int c = 0; c < CLIENTS; c++) t->clients[c].shard = (unsigned)below(t, t->node.shards);
 }
 

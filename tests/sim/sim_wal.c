@@ -531,7 +531,7 @@ static void boot(sim *t, unsigned *ret_loops) {
     o.coverage = coverage;
     if (t->trace) o.trace = print_trace;
     t->world = sim_world_new(t->disk, &o);
-    if (runs_inline) sim_real_loop_begin(t->world);
+    if (runs_inline) sim_real_loop_begin(t->world, t->seed);
     *ret_loops = o.loops;
     t->fenced = t->drained = false;
     memset(t->rewriting, 0, sizeof t->rewriting);

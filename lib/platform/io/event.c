@@ -24,13 +24,23 @@
  * Inline jobs. A loop that would only sleep until a job is done steps the job itself, between two turns and outside of libevent.
  * That saves two wake-ups. README.md, "Inline jobs", has the rules.
  *
- * Owner: the thread that runs the base, which is the stand-in while an inline job takes long.
- * Only `post` and `stop` may be called from others. */
+ * Borrowing. While a loop that lends waits for work, another thread may run one message in its place:
+ *
+ *     kept ──(the turn's end)──► offered ──(cnk_event_loop_borrow)──► borrowed, under `lending.mutex`
+ *       ▲                          │  ▲                                   │
+ *       └──(any callback)──────────┘  └───────────────────────────────────┘
+ *
+ * The loop's thread withdraws its offer first, and then waits for the mutex, so borrowers cannot starve it. Until the withdrawal that
+ * thread may be inside libevent, so a borrower stays out of it. README.md, "Borrowing", has the rules.
+ *
+ * Owner: the thread that runs the base, which is the stand-in while an inline job takes long; or a borrower.
+ * Only `post`, `stop`, `lend` and `borrow` may be called from others. */
 #include "platform/io/event.h"
 
 #include <errno.h>
 #include <event2/event.h>
 #include <event2/event_struct.h>
+#include <pthread.h>
 #include <sched.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -59,6 +69,8 @@ enum {
     QUICK_TURNS = 8,          /* after a job, so many turns may follow each other without a poll */
     SKIPS_MAX = 256
 };
+
+enum { WITHDRAWAL_PAUSE_NS = 50000 }; /* between a borrower's looks at the offer */
 
 /* Leaves out tries of something that does not pay at present. */
 typedef struct backoff {
@@ -117,6 +129,15 @@ struct cnk_event_loop {
         chronik_post recall_post; /* ends that */
     } jobs;
 
+    struct {
+        atomic_bool is_allowed;
+        atomic_bool is_offered; /* only the loop's thread changes it */
+        pthread_mutex_t mutex;  /* a borrower holds it */
+        bool is_borrowed, is_resuming;
+        chronik_watch *reported;  /* of the callback that withdraws the offer; NULL: a borrower has freed it */
+        chronik_post resume_post; /* asks the loop for the work that a borrower has left */
+    } lending;
+
     chronik_post stop_post;
     _Atomic(bool) stop_posted;
     _Atomic(chronik_post *) posted; /* newest first */
@@ -132,6 +153,9 @@ static void on_again(evutil_socket_t fd, short what, void *arg);
 static void on_timer(evutil_socket_t fd, short what, void *arg);
 static void on_watch(evutil_socket_t fd, short what, void *arg);
 static void on_stop(chronik_post *post);
+static void on_resume(chronik_post *post);
+static void offer(cnk_event_loop *loop);
+static void withdraw(cnk_event_loop *loop);
 static bool job_is_next(cnk_event_loop *loop);
 static void job_judge(cnk_event_loop *loop, size_t messages);
 static bool spin(cnk_event_loop *loop);
@@ -164,6 +188,8 @@ int cnk_event_loop_new(struct event_base *base, chronik_error *err, cnk_event_lo
     loop->armed_ns = UINT64_MAX;
     loop->deferred_end = &loop->deferred;
     loop->stop_post.run = on_stop;
+    loop->lending.resume_post.run = on_resume;
+    pthread_mutex_init(&loop->lending.mutex, NULL);
     atomic_init(&loop->state, ASLEEP);
     loop->base = base ? base : base_new();
     loop->base_owned = !base;
@@ -230,6 +256,7 @@ void cnk_event_loop_free(cnk_event_loop *loop) {
         if (loop->base_owned) event_base_free(loop->base);
     }
     cnk_wakeup_close(&loop->wake);
+    pthread_mutex_destroy(&loop->lending.mutex);
     cnk_free(loop->heap);
     cnk_free(loop);
 }
@@ -254,6 +281,7 @@ void chronik_io_event_free(chronik_io_event *event) { cnk_event_loop_free((cnk_e
 /* Entry of every callback: the turn begins here, unless it has. */
 static void turn_begin(cnk_event_loop *loop) {
     if (atomic_load_explicit(&loop->state, memory_order_relaxed) == AWAKE) return;
+    withdraw(loop);
     atomic_store(&loop->state, AWAKE);
     event_active(&loop->turn_end, EV_TIMEOUT, 1);
 }
@@ -297,6 +325,7 @@ static void turn_again(cnk_event_loop *loop) {
 
 /* Returns true if the next turn follows without a poll. */
 static bool turn_finish_one(cnk_event_loop *loop) {
+    withdraw(loop);
     const size_t messages = run_posted(loop);
     if (loop->jobs.judging) job_judge(loop, messages);
     run_deferred(loop);
@@ -317,6 +346,7 @@ static bool turn_finish_one(cnk_event_loop *loop) {
     }
     if (more) turn_again(loop);
     if (loop->stopping) event_base_loopbreak(loop->base);
+    if (!more) offer(loop);
     return false;
 }
 
@@ -355,7 +385,7 @@ static void loop_defer(void *self, chronik_post *post) {
     post->next = NULL;
     *loop->deferred_end = post;
     loop->deferred_end = &post->next;
-    turn_begin(loop); /* for a call from outside of the loop's callbacks */
+    if (!loop->lending.is_borrowed) turn_begin(loop); /* for a call from outside of the loop's callbacks */
 }
 
 static void on_stop(chronik_post *post) {
@@ -370,6 +400,75 @@ static void on_wake(evutil_socket_t fd, short what, void *arg) {
     cnk_event_loop *loop = arg;
     turn_begin(loop);
     if (!loop->wake_is_edge) cnk_wakeup_take(&loop->wake);
+}
+
+/* ---- borrowing -------------------------------------------------------------------------------------------------- */
+
+void cnk_event_loop_lend(cnk_event_loop *loop, bool is_allowed) { atomic_store(&loop->lending.is_allowed, is_allowed); }
+
+/* From here until `withdraw`, the loop's thread touches only libevent, the atomic members, `stopping` and `reported`. */
+static void offer(cnk_event_loop *loop) {
+    const bool is_allowed = atomic_load_explicit(&loop->lending.is_allowed, memory_order_relaxed);
+    if (is_allowed && !loop->stopping && !loop->jobs.standing_in)
+        atomic_store_explicit(&loop->lending.is_offered, true, memory_order_release);
+}
+
+static bool is_offered(cnk_event_loop *loop) { return atomic_load(&loop->lending.is_offered); }
+
+/* Returns when no borrower has the loop. */
+static void withdraw(cnk_event_loop *loop) {
+    if (!is_offered(loop)) return;
+    atomic_store(&loop->lending.is_offered, false);
+
+    pthread_mutex_lock(&loop->lending.mutex);
+    CNK_ASSERT(!loop->lending.is_borrowed);
+    pthread_mutex_unlock(&loop->lending.mutex);
+}
+
+static bool is_timer_late(const cnk_event_loop *loop) {
+    return loop->heap_count > 0 && loop->heap[0]->at_ns < loop->armed_ns;
+}
+
+/* The turn of this message also takes the deferred messages and the job. */
+static void on_resume(chronik_post *post) {
+    cnk_event_loop *loop = CNK_CONTAINER(post, cnk_event_loop, lending.resume_post);
+    loop->lending.is_resuming = false;
+    timer_arm(loop);
+}
+
+/* No loan begins while a message or a borrower's work waits. So each sender's order is kept. */
+bool cnk_event_loop_borrow(const chronik_loop *handle, chronik_post *post) {
+    cnk_event_loop *loop = handle->ops == &loop_ops ? handle->self : NULL;
+    if (!loop || !is_offered(loop) || pthread_mutex_trylock(&loop->lending.mutex) != 0) return false;
+    if (atomic_load(&loop->posted) || !is_offered(loop) || loop->lending.is_resuming) {
+        pthread_mutex_unlock(&loop->lending.mutex);
+        return false;
+    }
+
+    CNK_DEFER_CANCEL();
+    loop->lending.is_borrowed = true;
+    post->run(post);
+    loop->lending.is_borrowed = false;
+
+    /* The message follows the unlock, or the loop would wake up only to wait for the mutex. */
+    const bool has_left_work = loop->deferred || loop->jobs.next || is_timer_late(loop);
+    loop->lending.is_resuming = has_left_work;
+    if (has_left_work) atomic_fetch_add(&loop->posters, 1);
+    pthread_mutex_unlock(&loop->lending.mutex);
+    if (!has_left_work) return true;
+
+    loop_post(loop, &loop->lending.resume_post);
+    atomic_fetch_sub(&loop->posters, 1);
+    return true;
+}
+
+/* A watch cannot be changed later, since its descriptor may be closed by then. So a borrower wakes the loop's thread, and waits until that
+ * has left libevent. This is rare. */
+static void await_withdrawal(cnk_event_loop *loop) {
+    if (!loop->lending.is_borrowed || !is_offered(loop)) return;
+
+    cnk_wakeup_send(&loop->wake);
+    while (is_offered(loop)) nanosleep(&(struct timespec){0, WITHDRAWAL_PAUSE_NS}, NULL);
 }
 
 /* ---- inline jobs ------------------------------------------------------------------------------------------------ */
@@ -421,8 +520,15 @@ static void job_judge(cnk_event_loop *loop, size_t messages) {
 
 /* A caller that has just been answered often calls again at once. Returns true if a message has come. */
 static bool spin(cnk_event_loop *loop) {
-    while (cnk_posix_now_ns() < loop->jobs.spin_until_ns)
-        if (atomic_load_explicit(&loop->posted, memory_order_relaxed)) return true;
+    const uint64_t until_ns = loop->jobs.spin_until_ns;
+    bool has_message = false;
+
+    offer(loop);
+    while (!has_message && cnk_posix_now_ns() < until_ns)
+        has_message = atomic_load_explicit(&loop->posted, memory_order_relaxed) != NULL;
+    withdraw(loop);
+    if (has_message) return true;
+
     loop->jobs.spin_until_ns = 0;
     backoff_note(&loop->jobs.spinning, false);
     return false;
@@ -479,7 +585,7 @@ void cnk_event_loop_run_with_jobs(cnk_event_loop *loop) {
     loop->jobs.standin = cnk_standin_new(stand_in, recall, loop);
     loop->jobs.accepts = loop->jobs.standin != NULL;
     while (!loop->stopping)
-        if (loop->jobs.next)
+        if (!is_offered(loop) && loop->jobs.next)
             job_run(loop);
         else
             run_base(loop);
@@ -543,7 +649,7 @@ static void heap_remove(cnk_event_loop *loop, chronik_timer *timer) {
 
 /* Sees to it that timer_event fires no later than the first deadline. */
 static void timer_arm(cnk_event_loop *loop) {
-    if (loop->heap_count == 0 || loop->armed_ns <= loop->heap[0]->at_ns) return;
+    if (!is_timer_late(loop) || loop->lending.is_borrowed) return;
     uint64_t at_ns = loop->heap[0]->at_ns, now = cnk_posix_now_ns();
     uint64_t wait_us = at_ns > now ? (at_ns - now + 999) / 1000 : 0;
     struct timeval wait = {(time_t)(wait_us / 1000000), (suseconds_t)(wait_us % 1000000)};
@@ -588,7 +694,7 @@ static void loop_timer_set(void *self, chronik_timer *timer, uint64_t at_ns) {
     cnk_event_loop *loop = self;
     if (at_ns == UINT64_MAX) {
         heap_remove(loop, timer);
-        if (loop->heap_count == 0 && loop->armed_ns != UINT64_MAX) {
+        if (loop->heap_count == 0 && loop->armed_ns != UINT64_MAX && !loop->lending.is_borrowed) {
             event_del(&loop->timer_event);
             loop->armed_ns = UINT64_MAX;
         }
@@ -632,6 +738,7 @@ static int loop_watch_new(void *self, int fd, void (*ready)(void *arg, unsigned 
 /* What the kernel refuses is told by the watch, after this call. The side is off then, and may be tried again. */
 static void watch_side(chronik_watch *watch, struct event *side, unsigned bit, unsigned events) {
     if (!((watch->events ^ events) & bit)) return;
+    await_withdrawal(watch->loop);
     bool on = events & bit;
     int rc = on ? event_add(side, NULL) : event_del(side);
     watch->events = on && rc == 0 ? watch->events | bit : watch->events & ~bit;
@@ -645,8 +752,10 @@ static void loop_watch_set(void *self, chronik_watch *watch, unsigned events) {
 }
 
 static void loop_watch_free(void *self, chronik_watch *watch) {
-    (void)self;
+    cnk_event_loop *loop = self;
     if (!watch) return;
+    await_withdrawal(loop);
+    if (loop->lending.reported == watch) loop->lending.reported = NULL;
     (void)event_del(&watch->read); /* also where only a refusal is still to be told */
     (void)event_del(&watch->write);
     cnk_free(watch);
@@ -655,12 +764,17 @@ static void loop_watch_free(void *self, chronik_watch *watch) {
 static void on_watch(evutil_socket_t fd, short what, void *arg) {
     (void)fd;
     chronik_watch *watch = arg;
-    turn_begin(watch->loop);
-    watch->loop->jobs.hindered = true; /* counts only in the turn after an inline job */
+    cnk_event_loop *loop = watch->loop;
+    loop->lending.reported = watch;
+    turn_begin(loop);
+    loop->jobs.hindered = true; /* counts only in the turn after an inline job */
     unsigned events = (what & EV_TIMEOUT) ? CHRONIK_WATCH_FAILED
                       : (what & EV_READ)  ? CHRONIK_WATCH_READ
                                           : CHRONIK_WATCH_WRITE;
-    watch->ready(watch->arg, events); /* may free it */
+
+    /* A borrower may have freed the watch, or turned this side off, since the poll. */
+    if (loop->lending.reported && (events & (watch->events | CHRONIK_WATCH_FAILED)))
+        watch->ready(watch->arg, events); /* may free it */
 }
 
 static const chronik_loop_ops loop_ops = {

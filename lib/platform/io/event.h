@@ -2,6 +2,8 @@
 #ifndef CNK_IO_EVENT_H
 #define CNK_IO_EVENT_H
 
+#include <stdbool.h>
+
 #include <chronik/error.h>
 #include <chronik/io.h>
 
@@ -28,6 +30,13 @@ void cnk_event_loop_refuse_jobs(cnk_event_loop *loop);
 /* Submits a job of the WAL lane, from the thread of `loop`, which may be any kind of loop. The job has no `done`. If it asks for a
  * delay, its next step may come early. A loop is always given the same `io`. */
 void cnk_event_loop_submit(const chronik_loop *loop, const chronik_io *io, chronik_job *job);
+
+/* Allows or forbids cnk_event_loop_borrow, from the end of the next turn on. Only for a loop that has its own base. Any thread. */
+void cnk_event_loop_lend(cnk_event_loop *loop, bool is_allowed);
+
+/* Runs the message on the calling thread and returns true, if the loop lends itself and is idle. Otherwise it returns false, and the caller
+ * posts. The caller holds no mutex that the loop's callbacks take. Any thread that may post; any kind of loop. */
+bool cnk_event_loop_borrow(const chronik_loop *loop, chronik_post *post);
 
 /* Any thread, also before run (which then returns after one turn), also the loop's own. Messages that the calling
  * thread posted before are run first. */
