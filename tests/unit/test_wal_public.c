@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -32,6 +33,26 @@ ssize_t pwritev(int fd, const struct iovec *iov, int count, off_t pos) {
         return syscall(SYS_pwritev, fd, iov, (long)count, (long)pos, (long)((uint64_t)pos >> 32));
     errno = EIO;
     return -1;
+}
+
+static _Thread_local struct {
+    uint64_t calls, bytes;
+    size_t fails_above; /* longer reads fail; 0: none does */
+    bool garbles_next;
+} reads;
+
+ssize_t pread(int fd, void *buf, size_t len, off_t pos) {
+    reads.calls++;
+    reads.bytes += len;
+    if (reads.fails_above > 0 && len > reads.fails_above) {
+        errno = EIO;
+        return -1;
+    }
+
+    const ssize_t got = syscall(SYS_pread64, fd, buf, len, pos);
+    for (ssize_t i = 0; reads.garbles_next && i < got; i += 16) ((char *)buf)[i] ^= 1;
+    reads.garbles_next = false;
+    return got;
 }
 
 typedef struct world {
@@ -471,6 +492,158 @@ START_TEST(test_fenced) {
 }
 END_TEST
 
+/* ---- what calls cost ---------------------------------------------------------------------------------------------- */
+
+static long sleeps(void) {
+    struct rusage usage;
+    ck_assert_int_eq(getrusage(RUSAGE_THREAD, &usage), 0);
+    return usage.ru_nvcsw;
+}
+
+/* The loop may be busy for a while, so some rounds may wait for it. */
+START_TEST(test_small_calls_do_not_sleep) {
+    world w;
+    world_new(&w);
+    w.options.flags = _i ? CHRONIK_WAL_NO_WAIT : 0;
+    world_reopen(&w);
+    ck_assert_int_eq(chronik_wal_stream_create(w.wal, 1, &w.err), 0);
+
+    uint64_t last = 0;
+    for (long slept = 100; slept >= 10;) {
+        ck_assert_uint_lt(last, 5000);
+        ck_assert_int_eq(chronik_wal_sync(w.wal, &w.err), 0);
+        usleep(5000);
+
+        const long before = sleeps();
+        char byte;
+        for (int n = 0; n < 100; n++) {
+            if (chronik_wal_append(w.wal, 1, "x", 1, NULL, &last) != 0) ck_abort();
+            if (chronik_wal_read(w.wal, 1, last, &byte, 1, NULL, &(size_t){0}) != 0 || byte != 'x') ck_abort();
+        }
+        slept = sleeps() - before;
+    }
+    world_free(&w);
+}
+END_TEST
+
+/* After the reopening, no entry is in memory. An entry has 1.5 KB on average. */
+static void world_new_on_disk(world *w, uint64_t last) {
+    world_new(w);
+    w->options.file_bytes = 8 << 20;
+    w->options.budget_bytes = 64 << 20;
+    world_reopen(w);
+
+    ck_assert_int_eq(chronik_wal_stream_create(w->wal, 1, &w->err), 0);
+    for (uint64_t n = 1; n <= last; n++) append(w, 1, n);
+    world_reopen(w);
+    memset(&reads, 0, sizeof reads);
+}
+
+static bool has_entry(chronik_wal *wal, uint64_t n, uint64_t text_of_stream) {
+    char want[4096], got[4096];
+    size_t len = 0;
+    if (chronik_wal_read(wal, 1, n, got, sizeof got, NULL, &len) != 0) return false;
+    return len == text_of(text_of_stream, n, want) && memcmp(got, want, len) == 0;
+}
+
+enum { FITS_IN_CACHE = 3000, OUTGROWS_CACHE = 14000, RANDOM_STEP = 7919 };
+
+START_TEST(test_scans_read_ahead) {
+    world w;
+    world_new_on_disk(&w, OUTGROWS_CACHE);
+
+    for (uint64_t n = 1; n <= OUTGROWS_CACHE / 2; n++)
+        ck_assert(has_entry(w.wal, n, 1) && has_entry(w.wal, n + OUTGROWS_CACHE / 2, 1));
+    ck_assert_uint_le(reads.calls, OUTGROWS_CACHE / 50);
+    ck_assert_uint_le(reads.bytes, 2000 * OUTGROWS_CACHE);
+    world_free(&w);
+}
+END_TEST
+
+START_TEST(test_random_reads_are_cached) {
+    world w;
+    world_new_on_disk(&w, FITS_IN_CACHE);
+
+    for (uint64_t n = 0; n < 20; n++) ck_assert(has_entry(w.wal, 1 + n * 149, 1));
+    ck_assert_uint_le(reads.bytes, 20 * (32 << 10));
+
+    for (uint64_t n = 0; n < 2 * FITS_IN_CACHE; n++)
+        ck_assert(has_entry(w.wal, 1 + n * RANDOM_STEP % FITS_IN_CACHE, 1));
+    ck_assert_uint_le(reads.calls, FITS_IN_CACHE / 8);
+    world_free(&w);
+}
+END_TEST
+
+/* ---- the cache never changes a result ----------------------------------------------------------------------------- */
+
+static void *read_all_over(void *wal) {
+    static atomic_uint threads;
+    const uint64_t step = threads++ % 2 ? RANDOM_STEP : 1;
+
+    for (uint64_t n = 0; n < (step == 1 ? OUTGROWS_CACHE : 1500); n++)
+        if (!has_entry(wal, 1 + n * step % OUTGROWS_CACHE, 1)) return wal;
+    return NULL;
+}
+
+START_TEST(test_threads_share_the_cache) {
+    world w;
+    pthread_t threads[4];
+    world_new_on_disk(&w, OUTGROWS_CACHE);
+
+    for (int i = 0; i < 4; i++) ck_assert_int_eq(pthread_create(&threads[i], NULL, read_all_over, w.wal), 0);
+    for (int i = 0; i < 4; i++) {
+        void *failure;
+        pthread_join(threads[i], &failure);
+        ck_assert_ptr_null(failure);
+    }
+    world_free(&w);
+}
+END_TEST
+
+/* Each round replaces all entries, and has more bytes than the log keeps in memory. So the same files are used again. */
+START_TEST(test_replaced_entries_are_not_read) {
+    enum { LAST = 8000, READ = 500 };
+    world w;
+    char text[4096];
+    world_new(&w);
+    w.options.budget_bytes = 20 << 20;
+    world_reopen(&w);
+    ck_assert_int_eq(chronik_wal_stream_create(w.wal, 1, &w.err), 0);
+
+    for (uint64_t round = 1; round <= 4; round++) {
+        for (uint64_t n = 1; n <= LAST; n++)
+            ck_assert_int_eq(chronik_wal_append(w.wal, 1, text, text_of(round, n, text), &w.err, NULL), 0);
+        ck_assert_int_eq(chronik_wal_sync(w.wal, &w.err), 0);
+
+        reads.calls = 0;
+        for (uint64_t n = 1; n <= READ; n++) ck_assert(has_entry(w.wal, n, round));
+        ck_assert(reads.calls > 0 && reads.calls < READ / 10);
+
+        ck_assert_int_eq(chronik_wal_truncate(w.wal, 1, 0, &w.err), 0);
+        ck_assert_int_eq(chronik_wal_read(w.wal, 1, 1, NULL, 0, NULL, &(size_t){0}), CHRONIK_ENOTFOUND);
+    }
+    world_free(&w);
+}
+END_TEST
+
+START_TEST(test_a_bad_read_ahead_is_no_damage) {
+    world w;
+    world_new_on_disk(&w, 200);
+
+    reads.garbles_next = true;
+    for (uint64_t n = 1; n <= 100; n++) ck_assert(has_entry(w.wal, n, 1));
+    world_reopen(&w);
+
+    reads.fails_above = 8192;
+    for (uint64_t n = 1; n <= 100; n++) ck_assert(has_entry(w.wal, n, 1));
+
+    reads.fails_above = 1;
+    ck_assert_int_eq(chronik_wal_read(w.wal, 1, 200, NULL, 0, &w.err, &(size_t){0}), CHRONIK_EIO);
+    reads.fails_above = 0;
+    world_free(&w);
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("wal_public");
     TCase *c = tcase_create("all");
@@ -486,6 +659,12 @@ int main(void) {
     tcase_add_test(c, test_back_pressure);
     tcase_add_test(c, test_a_dense_log_waits);
     tcase_add_loop_test(c, test_fenced, 0, 2);
+    tcase_add_loop_test(c, test_small_calls_do_not_sleep, 0, 2);
+    tcase_add_test(c, test_scans_read_ahead);
+    tcase_add_test(c, test_random_reads_are_cached);
+    tcase_add_test(c, test_threads_share_the_cache);
+    tcase_add_test(c, test_replaced_entries_are_not_read);
+    tcase_add_test(c, test_a_bad_read_ahead_is_no_damage);
     suite_add_tcase(s, c);
     SRunner *r = srunner_create(s);
     srunner_run_all(r, CK_NORMAL);

@@ -1,7 +1,7 @@
 /* chronik/wal.h: the log for programs that need nothing else of the library.
  *
- * One thread runs a loop that owns the only port. A call is a message to that thread, and waits on a bell for
- * the answer. chronik_wal_sync waits until all rows are durable that were appended before it began. */
+ * One thread runs a loop that owns the only port. A call borrows that loop if it is idle. Otherwise the call is a message to
+ * it, and waits on a bell for the answer. chronik_wal_sync waits until all rows are durable that were appended before it began. */
 #include <chronik/io_posix.h>
 #include <chronik/wal.h>
 
@@ -25,6 +25,7 @@
 #include "storage/wal/full.h"
 #include "storage/wal/internal.h"
 #include "storage/wal/lock.h"
+#include "storage/wal/read_cache.h"
 #include "storage/wal/refusal.h"
 #include "storage/wal/public.h"
 #include "storage/wal/used.h"
@@ -40,6 +41,7 @@ struct chronik_wal {
     chronik_file *lock;
     cnk_wal *wal;
     cnk_wal_port *port;
+    cnk_wal_read_cache *read_cache;
     pthread_t thread;
     bool thread_runs;
     cnk_map streams;       /* the loop's thread */
@@ -94,8 +96,13 @@ typedef struct call {
 
 static void call_run(chronik_post *post) {
     call *c = CNK_CONTAINER(post, call, post);
-    chronik_wal *w = c->wal;
     c->code = c->run(c);
+}
+
+static void call_run_and_answer(chronik_post *post) {
+    call *c = CNK_CONTAINER(post, call, post);
+    chronik_wal *w = c->wal;
+    call_run(post);
     pthread_mutex_lock(&w->mutex);
     c->done = true;
     cnk_bell_ring_and_unlock(&c->answered, &w->mutex);
@@ -106,6 +113,9 @@ static int call_wait(chronik_wal *w, call *c, int (*run)(call *)) {
     c->post.run = call_run;
     c->wal = w;
     c->run = run;
+    if (cnk_event_loop_borrow(loop, &c->post)) return c->code;
+
+    c->post.run = call_run_and_answer;
     c->done = false;
     (void)cnk_bell_init(&c->answered); /* fails on no system that we know */
     loop->ops->post(loop->self, &c->post);
@@ -522,6 +532,7 @@ static const cnk_wal_port_events events = {on_durable, on_durable_end, on_fenced
 static void *thread_main(void *arg) {
     const chronik_wal *w = arg;
     cnk_thread_name_set("chronik-log");
+    cnk_event_loop_lend(w->loop, true);
     if (w->no_wait)
         cnk_event_loop_run(w->loop);
     else
@@ -610,7 +621,8 @@ static int open_wal(const char *dir, const chronik_wal_options *options, bool lo
     w->process = cnk_process();
     pthread_mutex_init(&w->mutex, NULL);
     (void)cnk_condition_init(&w->changed); /* fails on no system that we know */
-    int code = chronik_io_posix_new(NULL, err, &w->io);
+    w->read_cache = cnk_wal_read_cache_new();
+    int code = w->read_cache ? chronik_io_posix_new(NULL, err, &w->io) : CHRONIK_ENOMEM;
     if (code == 0) cnk_posix_close_at_fork(w->io);
     if (code == 0) code = cnk_jobs_reserve(w->io, 1u << CHRONIK_LANE_WAL | 1u << CHRONIK_LANE_BACKGROUND, err);
     if (code == 0) code = cnk_event_loop_new(NULL, err, &w->loop);
@@ -670,6 +682,7 @@ static void close_now(chronik_wal *wal) {
     cnk_wal_port_close(wal->port);
     cnk_wal_free(wal->wal);
     cnk_lossy_free(wal->lossy);
+    cnk_wal_read_cache_free(wal->read_cache);
     cnk_free(wal->sorted_ids);
     if (wal->lock) wal->io->disk_ops->close(wal->io->disk, wal->lock);
     cnk_event_loop_free(wal->loop);
@@ -837,11 +850,9 @@ int chronik_wal_read(chronik_wal *wal, uint64_t stream, uint64_t index, void *bu
     call c = {.stream = stream, .index = index, .buf = buf, .len = size, .err = err};
     int code = call_wait(wal, &c, run_find);
     if (code == 0 && c.file) {
-        CNK_DEFER_CANCEL();
         uint8_t *whole = size >= c.last ? buf : cnk_malloc((size_t)c.last);
-        chronik_error why = CHRONIK_ERROR_INIT;
-        code = whole ? cnk_wal_file_read(c.file, c.file_pos, (uint32_t)c.last, c.crc, whole, &why) : CHRONIK_ENOMEM;
-        code = cnk_error_if_failed(err, code, &why);
+        code = whole ? cnk_wal_read_cache_read(wal->read_cache, c.file, c.file_pos, (uint32_t)c.last, c.crc, whole, err)
+                     : cnk_error(err, CHRONIK_ENOMEM, 0, "no memory to read %llu bytes", (unsigned long long)c.last);
         if (code == 0 && whole != buf && size > 0) memcpy(buf, whole, size);
         if (whole != buf) cnk_free(whole);
         cnk_wal_file_unpin(c.file);

@@ -2,7 +2,9 @@
  *
  * An owner decides what its stream's entries are, so chronik_wal_append and chronik_wal_trim refuse the stream. That holds
  * while nobody has told the WAL of the owner, too: the entries' term says so. The owner's state goes into checkpoints.
- * Until the owner comes, the WAL keeps the state as it was, and the entries that it does not cover. */
+ * Until the owner comes, the WAL keeps the state as it was, and the entries that it does not cover.
+ *
+ * "The thread of the WAL" is the one that has its loop. That may be a caller's (io/README.md, "Borrowing"). */
 #ifndef CNK_WAL_PUBLIC_H
 #define CNK_WAL_PUBLIC_H
 
