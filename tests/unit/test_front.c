@@ -2,6 +2,8 @@
  * clusters, and tests/library/test_pipe.py kills its processes. */
 #include <chronik/chronik.h>
 
+#include <sys/resource.h>
+
 #include "shared_host.h"
 
 #define REFUSED(call, name) ck_assert_msg((call) == CHRONIK_##name, "%s: %s", chronik_error_name(err.code), err.text)
@@ -163,12 +165,13 @@ END_TEST
 
 /* The new topic has a record at each offset of the range. */
 START_TEST(a_range_notices_a_replaced_topic) {
-    chronik_range *unread = NULL, *begun = NULL;
+    chronik_range *unread = NULL, *numbered = NULL, *begun = NULL;
     begin(_i);
     create("in", 2, NULL);
     produce(0, 0, 1);
     produce(1, 1, 2);
     OK(chronik_range_open(node, "in", 0, START, END, &err, &unread));
+    OK(chronik_range_open(node, "in", 0, 0, 1, &err, &numbered));
     OK(chronik_range_open(node, "in", ANY, START, END, &err, &begun));
     ck_assert(chronik_range_next_sync(begun, &err, &message) == 1 && number() == 0);
 
@@ -178,11 +181,41 @@ START_TEST(a_range_notices_a_replaced_topic) {
     produce(1, 4, 6);
 
     REFUSED(chronik_range_next_sync(unread, &err, &message), EOFFSETRANGE);
+    REFUSED(chronik_range_next_sync(numbered, &err, &message), EOFFSETRANGE);
     REFUSED(chronik_range_next_sync(begun, &err, &message), EOFFSETRANGE);
     ck_assert_ptr_nonnull(strstr(err.text, "topic was deleted"));
     ck_assert_str_eq(listed("in", ANY, START, END), "2 3 4 5 ");
     chronik_range_free(unread);
+    chronik_range_free(numbered);
     chronik_range_free(begun);
+}
+END_TEST
+
+static long sleeps(void) {
+    struct rusage usage;
+    ck_assert_int_eq(getrusage(RUSAGE_THREAD, &usage), 0);
+    return usage.ru_nvcsw;
+}
+
+/* The shard may be busy for a while, so some rounds may wait for it. */
+START_TEST(small_ranges_do_not_sleep) {
+    char expected[16];
+    OK(chronik_node_open(path_of("alone"), LIST("shards", "1"), NULL, &err, &node));
+    create("in", 1, NULL);
+    produce(0, 0, 50);
+
+    for (long slept = 50, rounds = 0; slept >= 10; rounds++) {
+        ck_assert_int_lt(rounds, 100);
+        sleep_ms(5);
+
+        const long before = sleeps();
+        for (int n = 0; n < 50; n++) {
+            snprintf(expected, sizeof expected, "%d ", n);
+            ck_assert_str_eq(listed("in", 0, n, n + 1), expected);
+        }
+        slept = sleeps() - before;
+    }
+    chronik_node_free(node);
 }
 END_TEST
 
@@ -663,6 +696,7 @@ int main(void) {
     tcase_add_loop_test(t, a_range_has_only_committed_records, 0, 2);
     tcase_add_loop_test(t, a_range_tells_of_records_that_are_gone, 0, 2);
     tcase_add_loop_test(t, a_range_notices_a_replaced_topic, 0, 2);
+    tcase_add_test(t, small_ranges_do_not_sleep);
     tcase_add_loop_test(t, a_reader_commits_only_finished_records, 0, 2);
     tcase_add_loop_test(t, readers_share_a_topic_without_a_repeat, 0, 2);
     tcase_add_loop_test(t, a_pipe_commits_results_with_offsets, 0, 2);

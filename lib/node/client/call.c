@@ -23,6 +23,7 @@
 #include "platform/base/error.h"
 #include "platform/base/map.h"
 #include "platform/base/mem.h"
+#include "platform/io/event.h"
 #include "storage/wal/hang.h"
 #include "storage/wal/refusal.h"
 #include "storage/wal/wal.h"
@@ -127,6 +128,12 @@ int cnk_call_for_user(client_call *call, const cnk_context *user) {
     return 0;
 }
 
+void cnk_call_post(client_call *call, void (*run)(chronik_post *post)) {
+    const chronik_loop *loop = call->shard->loop;
+    call->post.run = run;
+    if (!call->borrows || !cnk_event_loop_borrow(loop, &call->post)) loop->ops->post(loop->self, &call->post);
+}
+
 /* Counted as open before the state is looked at, and the stopping node sets its state before it looks at the count: one of the two
  * sees the other. */
 int cnk_call_send(client_call *call, void (*run)(chronik_post *post)) {
@@ -143,8 +150,7 @@ int cnk_call_send(client_call *call, void (*run)(chronik_post *post)) {
         cnk_call_free(call);
         return state < CNK_RUNTIME_READY ? CHRONIK_EBUSY : CHRONIK_ESHUTDOWN;
     }
-    call->post.run = run;
-    call->shard->loop->ops->post(call->shard->loop->self, &call->post);
+    cnk_call_post(call, run);
     return 0;
 }
 

@@ -44,12 +44,13 @@ typedef struct client_call {
     cnk_runtime_shard *shard;
     chronik_queue *queue;
     cnk_context context;
-    chronik_error error;                                  /* what the event says of it */
-    bool canceled, waits;                                 /* waits: for others, so that a stop cancels it at once */
-    bool early;                                           /* it may run on a node that is not ready yet */
-    bool lends;                                           /* its event has data of the shard's */
-    void (*cancel)(struct client_call *call);             /* the operation under way; NULL: it ends soon by itself */
-    void (*free)(struct client_call *call);               /* what `u` holds; NULL: nothing */
+    chronik_error error;                      /* what the event says of it */
+    bool canceled, waits;                     /* waits: for others, so that a stop cancels it at once */
+    bool early;                               /* it may run on a node that is not ready yet */
+    bool borrows;                             /* its messages run on the caller's thread if the shard is idle */
+    bool lends;                               /* its event has data of the shard's */
+    void (*cancel)(struct client_call *call); /* the operation under way; NULL: it ends soon by itself */
+    void (*free)(struct client_call *call);   /* what `u` holds; NULL: nothing */
     void (*outcome)(struct client_call *call, int error); /* runs before the answer; NULL: nothing */
     int room;                                             /* CHRONIK_ROOM_…, of which it uses `bytes` */
     size_t bytes;
@@ -203,6 +204,8 @@ static inline void cnk_call_charge(client_call *call, size_t bytes) {
 int cnk_call_for_user(client_call *call, const cnk_context *user);
 /* Frees a call that no shard or queue holds, and gives its room back. */
 void cnk_call_free(client_call *call);
+/* Lets the call's shard run this. The call is counted in rt->calls_open. If it borrows, the caller holds no mutex. */
+void cnk_call_post(client_call *call, void (*run)(chronik_post *post));
 /* Sends the call to its shard. On failure the call is freed. */
 int cnk_call_send(client_call *call, void (*run)(chronik_post *post));
 /* Sends the call like cnk_call_send, but its event only brings this error. `why` is copied, and may be NULL. */

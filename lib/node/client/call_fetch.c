@@ -8,6 +8,7 @@
 #include "node/client/client.h"
 #include "node/client/proxy.h"
 #include "node/client/warnings.h"
+#include "node/runtime/queue.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/warnings.h"
 #include "storage/log/batch_reader.h"
@@ -44,13 +45,12 @@ void cnk_call_give_back(chronik_event *event) {
     client_call *call = CNK_CONTAINER(event, client_call, event);
     cnk_runtime *rt = call->rt;
     cnk_log_batch_reader_free(&call->u.fetch.got);
-    bool mine = !call->lends;
+    bool mine = !call->lends, goes_home = false;
     if (call->lends) {
         pthread_mutex_lock(&rt->mutex);
         if (rt->client->lent == CLIENT_LENT_SHARDS) {
             atomic_fetch_add(&rt->calls_open, 1);
-            call->post.run = fetch_end_here;
-            call->shard->loop->ops->post(call->shard->loop->self, &call->post);
+            goes_home = true;
         } else if (rt->client->lent == CLIENT_LENT_RETURNS) {
             cnk_list_push_back(&rt->client->returned, &call->link);
         } else { /* events may share memory */
@@ -59,6 +59,7 @@ void cnk_call_give_back(chronik_event *event) {
         }
         pthread_mutex_unlock(&rt->mutex);
     }
+    if (goes_home) cnk_call_post(call, fetch_end_here);
     if (mine) cnk_call_free(call);
 }
 
@@ -177,6 +178,7 @@ int chronik_fetch(chronik_node *node, const char *topic, int32_t partition, int6
     int rc = cnk_call_new(node, CHRONIK_EVENT_FETCHED, topic, partition, queue, opaque, &call);
     if (rc) return rc;
     call->waits = true;
+    call->borrows = cnk_queue_kind_of(queue) == CNK_QUEUE_WAITER;
     call->cancel = fetch_cancel;
     cnk_text name = {call->topic, strlen(call->topic)};
     call->event.release = cnk_call_give_back;
@@ -264,6 +266,7 @@ int chronik_offset_find(chronik_node *node, const char *topic, int32_t partition
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_OFFSET, topic, partition, queue, opaque, &call);
     if (rc) return rc;
+    call->borrows = cnk_queue_kind_of(queue) == CNK_QUEUE_WAITER;
     call->cancel = find_cancel;
     call->u.find.wanted = offset;
     call->u.find.part = (cnk_list_offsets_part){.route.topic = {call->topic, strlen(call->topic)},

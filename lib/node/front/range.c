@@ -3,7 +3,6 @@
  * since offsets mean nothing in another topic of the same name. The handle's thread. */
 #include <chronik/chronik.h>
 
-#include <stdio.h>
 #include <string.h>
 
 #include "node/client/proxy.h"
@@ -47,14 +46,19 @@ static int fetch_end(chronik_node *node, const char *topic, int32_t partition, c
     return chronik_fetch_sync(node, topic, partition, CHRONIK_OFFSET_END, &look, why, ret_event);
 }
 
-/* This is the open's first call, and fix_span's fetch its last. So all calls in between are about this topic. */
+static void copy_topic_id(const chronik_event *event, char ret_id[CNK_UUID_TEXT_SIZE]) {
+    const char *id = chronik_event_topic_id(event);
+    if (id) memcpy(ret_id, id, strnlen(id, CNK_UUID_TEXT_SIZE - 1));
+}
+
+/* This is the open's first call, and fix_span's fetch its last. So all calls in between are about this topic.
+ * An open that needs only that last fetch takes the id from it. */
 static int find_topic_id(chronik_node *node, const char *topic, int32_t partition, chronik_error *why,
                          char ret_id[CNK_UUID_TEXT_SIZE]) {
     chronik_event *event = NULL;
     const int rc = fetch_end(node, topic, partition, why, &event);
-    const char *id = chronik_event_topic_id(event);
 
-    snprintf(ret_id, CNK_UUID_TEXT_SIZE, "%s", id ? id : "");
+    copy_topic_id(event, ret_id);
     chronik_event_free(event);
     return rc;
 }
@@ -71,13 +75,15 @@ static int count_partitions(chronik_node *node, const char *topic, chronik_error
     return rc;
 }
 
+static bool needs_lookup(int64_t offset) { return offset < 0 && offset != CHRONIK_OFFSET_END; }
+
 /* Turns the start or a time into a number. */
 static int find_offset(const chronik_range *r, int32_t partition, chronik_error *why, int64_t *offset) {
-    if (*offset >= 0 || *offset == CHRONIK_OFFSET_END) return 0;
+    if (!needs_lookup(*offset)) return 0;
     return chronik_offset_find_sync(r->node, r->message.topic, partition, *offset, why, offset);
 }
 
-static int fix_span(const chronik_range *r, int32_t partition, range_span *span, chronik_error *why) {
+static int fix_span(chronik_range *r, int32_t partition, range_span *span, chronik_error *why) {
     const char *topic = r->message.topic;
     const bool is_number = span->next >= 0;
     chronik_event *event = NULL;
@@ -90,6 +96,7 @@ static int fix_span(const chronik_range *r, int32_t partition, range_span *span,
     const int64_t stable = chronik_event_offset(event);
     const int64_t start = chronik_event_start_offset(event), end = chronik_event_end_offset(event);
     const bool is_replaced = is_of_other_topic(r, event);
+    copy_topic_id(event, r->topic_id);
     chronik_event_free(event);
 
     if (is_replaced) return cnk_error(why, CHRONIK_EAGAIN, 0, "topic %s was replaced during the open", topic);
@@ -124,8 +131,9 @@ int chronik_range_open(chronik_node *node, const char *topic, int32_t partition,
 
     chronik_error why = CHRONIK_ERROR_INIT;
     const int32_t first = partition == CHRONIK_ANY_PARTITION ? 0 : partition;
-    char topic_id[CNK_UUID_TEXT_SIZE];
-    if (find_topic_id(node, topic, first, &why, topic_id)) return cnk_front_refuse_open(&why, err);
+    const bool is_one_fetch = partition != CHRONIK_ANY_PARTITION && !needs_lookup(from) && !needs_lookup(to);
+    char topic_id[CNK_UUID_TEXT_SIZE] = "";
+    if (!is_one_fetch && find_topic_id(node, topic, first, &why, topic_id)) return cnk_front_refuse_open(&why, err);
 
     size_t count = 1;
     if (partition == CHRONIK_ANY_PARTITION && count_partitions(node, topic, &why, &count))
@@ -170,7 +178,7 @@ static inline int take(chronik_range *r) {
 /* `taken` is the last result of take. After an error, the span stays at the record that was not read. */
 static int end_event(chronik_range *r, int taken, chronik_error *why) {
     const bool is_read = taken == 0 || r->span->next >= r->span->end; /* an error behind the range does not count */
-    if (taken == 0) r->span->next = chronik_event_next_offset(r->event);
+    if (taken == 0 && r->span->next < r->span->end) r->span->next = chronik_event_next_offset(r->event);
     chronik_event_free(r->event);
     r->event = NULL;
 
@@ -179,7 +187,8 @@ static int end_event(chronik_range *r, int taken, chronik_error *why) {
                      chronik_strerror(taken), r->message.partition, r->message.topic);
 }
 
-static int fetch(chronik_range *r, chronik_error *why) {
+/* Also takes the first record. Only an event without one is asked for its next offset, since that walks all its batches. */
+static int fetch(chronik_range *r, chronik_error *why, int *ret_taken) {
     const chronik_message *m = &r->message;
     chronik_fetch_options options = CHRONIK_FETCH_OPTIONS_INIT;
     options.max_wait_ms = FETCH_WAIT_MS;
@@ -188,7 +197,9 @@ static int fetch(chronik_range *r, chronik_error *why) {
     if (rc) return rc;
 
     const bool is_other = is_of_other_topic(r, r->event);
-    if (!is_other && chronik_event_next_offset(r->event) > r->span->next) return 0;
+    const int64_t from = r->span->next;
+    if (!is_other) *ret_taken = take(r);
+    if (!is_other && (r->span->next > from || chronik_event_next_offset(r->event) > from)) return 0;
 
     const bool is_replaced = is_other || chronik_event_end_offset(r->event) < r->span->end;
     chronik_event_free(r->event);
@@ -211,9 +222,8 @@ static int take_from_next_event(chronik_range *r, int taken, chronik_error *why)
         }
         if (r->spans_left == 0) return 0;
 
-        if (fetch(r, why)) return why->code;
+        if (fetch(r, why, &taken)) return why->code;
         r->status.pause_ms = 0;
-        taken = take(r);
     }
     return 1;
 }

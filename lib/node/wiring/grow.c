@@ -80,6 +80,7 @@ static int write_down(chronik_node *node, chronik_error *err) {
 static int grow(chronik_node *node, chronik_error *err) {
     const size_t listeners = node->transport.listener_count;
     cnk_event_loop_refuse_jobs(node->threads[0].own_loop); /* a cluster's loop has its heartbeats */
+    for (size_t i = 0; i < node->rt.shard_count; i++) cnk_event_loop_lend(node->threads[i].own_loop, false);
     node->rt.peer_count = 1;
     int rc = cnk_transport_peers_listen(&node->transport, err);
     if (!rc) rc = write_down(node, err);

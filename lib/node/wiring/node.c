@@ -94,10 +94,14 @@ static void fail_opening(chronik_node *node, int rc, const chronik_error *err) {
     cnk_runtime_ready_set(&node->rt, rc, err);
 }
 
-/* The only loop of a node without peers may commit by itself. A cluster's loop has its heartbeats, and a host's world gets all jobs. */
+/* The loops of a node without peers may be borrowed, and its only loop may commit by itself. A cluster's loop has its heartbeats, and a
+ * host's world gets all jobs. */
 static void run_first_loop(chronik_node *node) {
     const bool own_lanes = node->own_io && cnk_conf_int(node->rt.conf, CNK_CONF_JOBS) == 0;
-    if (own_lanes && node->rt.peer_count == 0 && node->rt.shard_count == 1)
+    const bool is_alone = own_lanes && node->rt.peer_count == 0;
+    for (size_t i = 0; i < node->rt.shard_count; i++) cnk_event_loop_lend(node->threads[i].own_loop, is_alone);
+
+    if (is_alone && node->rt.shard_count == 1)
         cnk_event_loop_run_with_jobs(node->threads[0].own_loop);
     else
         cnk_event_loop_run(node->threads[0].own_loop);
