@@ -2,6 +2,8 @@
  * clusters, and tests/library/test_pipe.py kills its processes. */
 #include <chronik/chronik.h>
 
+#include <pthread.h>
+#include <stdatomic.h>
 #include <sys/resource.h>
 
 #include "shared_host.h"
@@ -214,6 +216,50 @@ START_TEST(small_ranges_do_not_sleep) {
             ck_assert_str_eq(listed("in", 0, n, n + 1), expected);
         }
         slept = sleeps() - before;
+    }
+    chronik_node_free(node);
+}
+END_TEST
+
+static atomic_int produced, ranges_read;
+
+/* Returns NULL once the node has stopped; otherwise something went wrong. */
+static void *read_single_records(void *unused) {
+    for (int n = 0;; n = (n + 7) % produced, ranges_read++) {
+        chronik_range *range = NULL;
+        const chronik_message *m = NULL;
+        int rc = chronik_range_open(node, "in", 0, n, n + 1, NULL, &range);
+        if (rc == 0) rc = chronik_range_next_sync(range, NULL, &m);
+
+        const bool is_right = rc == 1 && memcmp(m->record->value, &n, sizeof n) == 0;
+        chronik_range_free(range);
+        if (!is_right) return rc == CHRONIK_ESHUTDOWN ? unused : &produced;
+    }
+}
+
+/* A fetch may run on its caller's stack, and that may be small. */
+START_TEST(threads_read_ranges_while_the_node_writes_and_stops) {
+    enum { THREADS = 2, STACK_BYTES = 128 << 10 };
+    pthread_t threads[THREADS];
+    pthread_attr_t attributes;
+    OK(chronik_node_open(path_of("alone"), LIST("shards", _i ? "2" : "1"), NULL, &err, &node));
+    create("in", 1, NULL);
+    produce(0, 0, 1);
+    produced = 1;
+
+    pthread_attr_init(&attributes);
+    pthread_attr_setstacksize(&attributes, STACK_BYTES);
+    for (int i = 0; i < THREADS; i++) OK(pthread_create(&threads[i], &attributes, read_single_records, NULL));
+    pthread_attr_destroy(&attributes);
+
+    for (; produced < 100; produced++) produce(0, produced, produced + 1);
+    for (const int wanted = ranges_read + 1000; ranges_read < wanted;) sleep_ms(1);
+    chronik_node_stop(node, PATIENCE_MS);
+
+    for (int i = 0; i < THREADS; i++) {
+        void *failure;
+        pthread_join(threads[i], &failure);
+        ck_assert_ptr_null(failure);
     }
     chronik_node_free(node);
 }
@@ -697,6 +743,7 @@ int main(void) {
     tcase_add_loop_test(t, a_range_tells_of_records_that_are_gone, 0, 2);
     tcase_add_loop_test(t, a_range_notices_a_replaced_topic, 0, 2);
     tcase_add_test(t, small_ranges_do_not_sleep);
+    tcase_add_loop_test(t, threads_read_ranges_while_the_node_writes_and_stops, 0, 2);
     tcase_add_loop_test(t, a_reader_commits_only_finished_records, 0, 2);
     tcase_add_loop_test(t, readers_share_a_topic_without_a_repeat, 0, 2);
     tcase_add_loop_test(t, a_pipe_commits_results_with_offsets, 0, 2);
