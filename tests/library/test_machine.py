@@ -1,12 +1,17 @@
 """State machines through the Python binding: beside clients and routes, with ACLs, shards and a store, and after recoveries and upgrades."""
 
+import asyncio
+import concurrent.futures
 import contextlib
 import os
 import shutil
 import subprocess
 import sys
+import threading
 import urllib.error
 import urllib.request
+
+import pytest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(f'{HERE}/../../bindings/python/src')
@@ -111,6 +116,51 @@ def test_a_host_that_fails_or_stalls(d):
             taken = [machine.propose(bytes(1000000)) for _ in range(67)]
             assert outcome(lambda: machine.propose(bytes(1000000))) == 'EAGAIN'
         assert taken[-1].result() == 66 and machine.propose(bytes(1000000)).result() == 67
+
+
+def test_futures_work_with_the_standard_library(d):
+    async def awaited(future):
+        return await asyncio.wrap_future(future)
+
+    with Node(d) as node, Text(node) as machine, concurrent.futures.ThreadPoolExecutor(5) as pool:
+        called = []
+        with machine.lock:  # nothing is applied meanwhile
+            futures = [machine.propose(b'.') for _ in range(200)]
+            futures[0].add_done_callback(called.append)
+            assert futures[0].running() and not futures[0].cancel()
+            assert not concurrent.futures.wait(futures, timeout=0.01).done
+            with pytest.raises(concurrent.futures.TimeoutError):
+                futures[0].result(0.01)
+
+            waiters = [
+                pool.submit(lambda: max(f.result() for f in concurrent.futures.wait(futures).done)),
+                pool.submit(lambda: max(f.result() for f in concurrent.futures.as_completed(futures))),
+                pool.submit(lambda: asyncio.run(awaited(futures[-1]))),
+                pool.submit(futures[-1].result),
+                pool.submit(futures[-1].result),
+            ]
+        assert [waiter.result() for waiter in waiters] == [199] * 5
+        assert [f.result() for f in futures] == list(range(200)) and called == futures[:1]
+
+
+def test_a_command_takes_few_python_calls(d):
+    commands, calls = 2000, []
+
+    def count(frame, event, argument):
+        if event == 'call':
+            calls.append(frame.f_code.co_name)
+
+    with Node(d) as node:
+        threading.setprofile(count)
+        machine = Text(node)
+        threading.setprofile(None)
+
+        with machine.lock:
+            sys.setprofile(count)
+            futures = [machine.propose(b'.') for _ in range(commands)]
+            sys.setprofile(None)
+        assert machine.now() == b'.' * commands and futures[-1].result() == commands - 1
+    assert len(calls) < 25 * commands
 
 
 def error_codes(answer):

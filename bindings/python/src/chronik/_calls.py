@@ -24,6 +24,12 @@ ROOM_CALLS, ROOM_RECORDS, ROOM_ANSWERS = range(3)
 _ROOM_PATIENCE_S = 30  # only the program can make room for calls and answers
 
 
+def error_of(event: c_void_p) -> Error | None:
+    """The error of an event's call, or of the partition at hand."""
+    code = lib.chronik_event_error(event)
+    return Error(code, decode(lib.chronik_event_text(event))) if code else None
+
+
 class Event(Guard, Closing):
     """An event of the library. While only one thread has the object, it may read `pointer` without `use`."""
 
@@ -32,8 +38,7 @@ class Event(Guard, Closing):
 
     def error(self) -> Error | None:
         """The error of the call, or of the partition at hand."""
-        code = lib.chronik_event_error(self.pointer)
-        return Error(code, decode(lib.chronik_event_text(self.pointer))) if code else None
+        return error_of(self.pointer)
 
     def check(self) -> Event:
         """Raises the call's error, and then frees the event."""

@@ -180,6 +180,11 @@ def declare(functions: Sequence[str]) -> None:
         function.restype, function.argtypes = _TYPES[result], [_TYPES[t] for t in parameters]
 
 
+def keeping_gil(function: Any) -> Any:
+    """A declared function that does not let other threads run meanwhile. That is cheaper, but it must neither wait nor log."""
+    return ctypes.cast(function, ctypes.PYFUNCTYPE(function.restype, *function.argtypes))
+
+
 lib = _load()
 declare(FUNCTIONS)
 

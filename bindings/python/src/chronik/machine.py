@@ -17,19 +17,19 @@ They are plain functions: an `async def` is a TypeError.
 
 from __future__ import annotations
 
-import contextlib
+import _thread
 import ctypes
 import itertools
 import threading
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future
-from ctypes import byref, c_int32, c_size_t, c_void_p
+from ctypes import byref, c_int32, c_int64, c_size_t, c_void_p
 from typing import Any
 
 from ._callbacks import check_plain, finished
-from ._calls import Event, new_queue, next_event
+from ._calls import error_of, new_queue, next_event
 from ._guard import Closing, Guard, join
-from ._lib import ECANCELED, EINVAL, ESHUTDOWN, Error, check, declare, lib, number, pairs
+from ._lib import ECANCELED, EINVAL, ESHUTDOWN, Error, check, declare, keeping_gil, lib, number, pairs
 from ._outcome import mark_open
 from ._records import Bytes, CRecord
 from .node import Node
@@ -46,26 +46,49 @@ FUNCTIONS = [
 declare(FUNCTIONS)
 _ROOM, _DONE, _APPLY, _RESTORE, _LEADER = 7, 25, 40, 41, 42
 
+# Each command needs all of these.
+_propose, _poll = keeping_gil(lib.chronik_machine_propose), keeping_gil(lib.chronik_queue_poll)
+_type, _error = keeping_gil(lib.chronik_event_type), keeping_gil(lib.chronik_event_error)
+_a, _opaque = keeping_gil(lib.chronik_event_a), keeping_gil(lib.chronik_event_opaque)
+_record, _free = keeping_gil(lib.chronik_event_record), keeping_gil(lib.chronik_event_free)
 
-def _sized(data: object) -> tuple[bytes, int]:
+
+def _fixed(data: object) -> bytes:
     if not isinstance(data, (bytes, bytearray, memoryview)):
         raise TypeError(f'commands and snapshots are bytes, not {type(data).__name__}: use text.encode()')
-    fixed = data if type(data) is bytes else bytes(memoryview(data))  # the library borrows it
-    return fixed, len(fixed)
+    return data if type(data) is bytes else bytes(memoryview(data))  # the library borrows it
 
 
 _THREAD_PREFIX = 'chronik machine '
 
 
+class _Condition(_thread.RLock, threading.Condition):  # type: ignore[misc]
+    """A Condition that is its own lock, and so costs far less. Futures cannot share one: `wait` locks them in the order of their ids."""
+
+    __init__ = _thread.RLock.__init__
+    _waiters: Sequence[object] = ()
+
+    def wait(self, timeout: float | None = None) -> bool:
+        self._waiters = self._waiters or []
+        return super().wait(timeout)
+
+    def notify_all(self) -> None:
+        if self._waiters:
+            super().notify_all()
+
+
 class _Future(Future[int]):
-    """It refuses the waits that could never end."""
+    """It runs from the start, since a call cannot be taken back. It refuses the waits that could never end."""
 
     def __init__(self, guard: Guard, thread: threading.Thread) -> None:
-        super().__init__()
+        self._condition, self._state, self._result, self._exception = _Condition(), 'RUNNING', None, None
+        self._waiters = []
+        self._done_callbacks: list[object] = []
         self._guard, self._thread = guard, thread
-        self.set_running_or_notify_cancel()  # a call cannot be taken back
 
     def result(self, timeout: float | None = None) -> int:
+        if self._state == 'FINISHED' and self._result is not None and not self._guard.is_forked():
+            return self._result
         self._check_waiter()
         return super().result(timeout)
 
@@ -118,7 +141,8 @@ class Machine(Closing):
         """Gives the command's offset, once it is applied here. With `expected`, it gets that offset or ECONFLICT.
 
         It raises EAGAIN while 64 MiB of commands are under way: see `room`."""
-        return self._call(lib.chronik_machine_propose, *_sized(command), expected)
+        data = _fixed(command)
+        return self._call(_propose, data, len(data), number(c_int64, expected))
 
     def room(self) -> Future[int]:
         """Is done when `propose` would take a command."""
@@ -132,7 +156,8 @@ class Machine(Closing):
         """Stores the state that `save` returns, and deletes older commands. EEXIST means that the stored snapshot is as new."""
         self._machine.check_caller()
         with self.lock:
-            return self._call(lib.chronik_machine_snapshot, self.next_offset, *_sized(finished('save', save())))
+            next_offset, data = number(c_int64, self.next_offset), _fixed(finished('save', save()))
+            return self._call(lib.chronik_machine_snapshot, next_offset, data, len(data))
 
     def members(self, nodes: Sequence[int]) -> Future[int]:
         """Moves the replicas to these nodes."""
@@ -154,55 +179,63 @@ class Machine(Closing):
         self._machine.close()
 
     def _call(self, function: Any, *arguments: object) -> Future[int]:
-        self._machine.check_caller()
-        if self.failure:
-            raise self.failure
+        """The caller has checked the arguments."""
+        if self._failures:
+            self._machine.check_caller()
+            raise self._failures[0]
         future, call = _Future(self._machine, self._thread), next(self._numbers)
         self._calls[call] = future, arguments
         try:
-            check(self._machine.call(function, *arguments, call))
-        except (
-            Error,
-            TypeError,
-            OverflowError,
-        ) as error:  # after any other exception, the library may have the arguments
+            check(self._machine.use(function, *arguments, call))
+        except Error as error:  # after any other exception, the library may have the arguments
             del self._calls[call]
-            if self.failure and isinstance(error, Error) and error.code == ESHUTDOWN:
+            if self.failure and error.code == ESHUTDOWN:
                 raise self.failure from None
             raise
         return future
 
     def _run(self) -> None:
-        goes_on = True
+        goes_on, waiting = True, c_void_p()
+        into_waiting = byref(waiting)
         while goes_on and (event := next_event(self._queue, -1)):
             with event:
-                goes_on = self._handle(event)
+                goes_on = self._handle(event.pointer, _type(event.pointer))
+
+            # Only this thread has the queue and these events, so they need no guards.
+            while goes_on and _poll(self._queue.pointer, 0, into_waiting) == 1:
+                kind = _type(waiting)
+                try:
+                    goes_on = self._handle(waiting, kind)
+                finally:
+                    (_free if kind == _DONE else lib.chronik_event_free)(waiting)  # another one may be the node's last
         self._queue.close()
 
-    def _handle(self, event: Event) -> bool:
+    def _handle(self, event: c_void_p, kind: int) -> bool:
         """Returns False after the machine's last event."""
-        kind, error, a = lib.chronik_event_type(event.pointer), event.error(), lib.chronik_event_a(event.pointer)
+        error, a = error_of(event) if _error(event) else None, _a(event)
         if kind in (_DONE, _ROOM):
-            future, _ = self._calls.pop(lib.chronik_event_opaque(event.pointer))
-            with contextlib.suppress(BaseException):  # of the future's callbacks
-                if failure := self.failure or error:
-                    future.set_exception(failure)
+            future, _ = self._calls.pop(_opaque(event))
+            try:
+                if self._failures or error:
+                    future.set_exception(self.failure or error)
                 else:
                     future.set_result(a)
+            except BaseException:  # of the future's callbacks  # noqa: BLE001, S110
+                pass
         elif kind == _LEADER:
             self.leader = a
         elif error:
             self._end(error)
             return False
         else:
-            self._change_state(event.pointer, kind, a)
+            self._change_state(event, kind, a)
         return True
 
     def _change_state(self, event: c_void_p, kind: int, end: int) -> None:
         record, size = CRecord(ctypes.sizeof(CRecord)), c_size_t()
         with self.lock:
             try:
-                while kind == _APPLY and not self.failure and lib.chronik_event_record(event, byref(record)) == 1:
+                while kind == _APPLY and not self._failures and _record(event, byref(record)) == 1:
                     self.next_offset = record.offset + 1
                     finished('apply', self._apply(ctypes.string_at(record.value, record.value_len)))
                 if self.failure:

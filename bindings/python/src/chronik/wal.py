@@ -183,10 +183,13 @@ class Wal(Syncing):
 
     def append(self, stream: int, entry: Bytes) -> int:
         """Returns the entry's index, from 1. The entry is durable after the next sync or flush."""
-        data, index = bytes(memoryview(entry)), c_uint64()
-        self._with_room(
-            len(data), lambda: self._wal.checked(lib.chronik_wal_append, stream, data, len(data), outputs=[index])
-        )
+        data, index = entry if type(entry) is bytes else bytes(memoryview(entry)), c_uint64()
+
+        # The first try is cheap, since it neither waits nor explains. A refused append has no effect.
+        if self._wal.use(lib.chronik_wal_append, number(c_uint64, stream), data, len(data), None, byref(index)) < 0:
+            self._with_room(
+                len(data), lambda: self._wal.checked(lib.chronik_wal_append, stream, data, len(data), outputs=[index])
+            )
         return index.value
 
     def sync(self) -> None:
