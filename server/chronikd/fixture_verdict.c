@@ -4,27 +4,25 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "common/http_client.h"
 #include "common/program.h"
 
 enum { ADDRESS_BYTES = 300 };
 
-static ssize_t receive(void *fd, char *to, size_t len) { return read(*(int *)fd, to, len); }
-
 /* The status is 0 if no response has come. */
 static http_response post(const http_address *at, const char *admin_key, const char *verb) {
     http_response response = {0};
-    int fd = http_connect(at->host, at->port);
-    if (fd < 0) return response;
+    connection c;
+    if (!connection_open(&c, at->host, at->port, http_timeout_s * 1000, (char[CONNECTION_WHY_BYTES]){0}))
+        return response;
 
-    if (dprintf(fd,
+    if (dprintf(c.fd,
                 "POST /_test/%s HTTP/1.1\r\nHost: localhost\r\nAccept: application/json\r\nConnection: close\r\n"
                 "X-API-Key: %s\r\nContent-Length: 2\r\n\r\n{}",
                 verb, admin_key) > 0)
-        response.all = http_receive_all(receive, &fd);
-    close(fd);
+        response.all = http_receive_all(connection_receive, &c);
+    connection_close(&c);
 
     char *head_end = response.all ? strstr(response.all, "\r\n\r\n") : NULL;
     if (!head_end) return response;

@@ -110,11 +110,11 @@ static bool address_towards(const char *other, char ret[HOST_BYTES]) {
     int host_len = 0;
     if (sscanf(other, other[0] == '[' ? "[%255[^]]]%n" : "%255[^:]%n", host, &host_len) != 1) return false;
     (void)sscanf(other + host_len, ":%*[0-9]:%*[0-9]:%7[0-9]", raft);
-    const int fd = http_connect(host, raft);
-    if (fd < 0) return false;
-    const bool found = getsockname(fd, (struct sockaddr *)&own, &len) == 0 &&
+    connection c;
+    if (!connection_open(&c, host, raft, http_timeout_s * 1000, (char[CONNECTION_WHY_BYTES]){0})) return false;
+    const bool found = getsockname(c.fd, (struct sockaddr *)&own, &len) == 0 &&
                        getnameinfo((struct sockaddr *)&own, len, ret, HOST_BYTES, NULL, 0, NI_NUMERICHOST) == 0;
-    close(fd);
+    connection_close(&c);
     return found;
 }
 

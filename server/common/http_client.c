@@ -2,13 +2,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
-#include <unistd.h>
 
 #include "directory.h"
 #include "http_tls.h"
@@ -23,7 +21,8 @@ enum { ANSWER_MAX = 16 << 20, TARGET_BYTES = 4000 };
 const char *http_authorization, *http_previews;
 bool http_wants_json, http_wants_csv;
 int http_timeout_s = 120;
-http_carrier *http_transport;
+connection_tls *http_trust;
+void (*http_refuse_plaintext)(const char *host);
 void (*http_locate)(http_address *at);
 static http_stream *streaming; /* of the request under way; NULL: its answer is read whole */
 
@@ -44,41 +43,6 @@ static void find_key(const chronik_config *config, char key[1024]) {
             program_name, path);
 }
 
-int http_connect(const char *host, const char *port) {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
-    int fd = -1;
-    if (getaddrinfo(host, port, &hints, &found)) return -1;
-    for (const struct addrinfo *a = found; a && fd < 0; a = a->ai_next) {
-        fd = socket(a->ai_family, a->ai_socktype, 0);
-        if (fd >= 0) (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
-        const struct timeval patience = {.tv_sec = http_timeout_s};
-        if (fd >= 0) (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-        if (fd >= 0 && connect(fd, a->ai_addr, a->ai_addrlen) == 0) break;
-        if (fd >= 0) close(fd);
-        fd = -1;
-    }
-    freeaddrinfo(found);
-    return fd;
-}
-
-static bool send_all(int fd, const char *text, size_t len) {
-    while (len > 0) {
-        const ssize_t n = send(fd, text, len, MSG_NOSIGNAL);
-        if (n < 0 && errno == EINTR) continue;
-        if (n <= 0) return false;
-        text += n;
-        len -= (size_t)n;
-    }
-    return true;
-}
-
-static ssize_t receive_plain(void *fd, char *to, size_t len) {
-    ssize_t n;
-    do n = recv(*(int *)fd, to, len, 0);
-    while (n < 0 && errno == EINTR);
-    return n;
-}
-
 char *http_receive_all(ssize_t (*receive)(void *arg, char *to, size_t len), void *arg) {
     if (streaming) return http_stream_receive(streaming, receive, arg);
     size_t len = 0, room = 65536;
@@ -96,16 +60,14 @@ char *http_receive_all(ssize_t (*receive)(void *arg, char *to, size_t len), void
     return all;
 }
 
-bool http_is_local(int fd) {
-    char hosts[2][NI_MAXHOST];
-    for (int i = 0; i < 2; i++) {
-        struct sockaddr_storage a;
-        socklen_t len = sizeof a;
-        if ((i ? getpeername(fd, (struct sockaddr *)&a, &len) : getsockname(fd, (struct sockaddr *)&a, &len)) ||
-            getnameinfo((struct sockaddr *)&a, len, hosts[i], sizeof hosts[i], NULL, 0, NI_NUMERICHOST))
-            return false;
-    }
-    return strcmp(hosts[0], hosts[1]) == 0;
+static char *send_and_receive(connection *c, const char *request, char why[HTTP_WHY_BYTES]) {
+    char *response = connection_send(c, request, strlen(request)) ? http_receive_all(connection_receive, c) : NULL;
+    if (response && (response[0] || !c->session)) return response;
+
+    /* In TLS 1.3, a server refuses the client's certificate after the handshake. */
+    snprintf(why, HTTP_WHY_BYTES, "%s", c->session ? "it has closed the connection" : strerror(errno));
+    free(response);
+    return NULL;
 }
 
 static char *exchange_with_directory(const char *request, char why[HTTP_WHY_BYTES]) {
@@ -119,27 +81,42 @@ static char *exchange_with_directory(const char *request, char why[HTTP_WHY_BYTE
 
     (void)fcntl(fd, F_SETFL, 0);
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-    char *answer = send_all(fd, request, strlen(request)) ? http_receive_all(receive_plain, &fd) : NULL;
-    if (!answer) snprintf(why, HTTP_WHY_BYTES, "%s", strerror(errno));
-    close(fd);
-    return answer;
+    connection c = {.fd = fd};
+    char *response = send_and_receive(&c, request, why);
+    connection_close(&c);
+    return response;
+}
+
+/* Starts TLS where it is wanted. Returns whether the request may be sent. `by_options` outlives the connection. */
+static bool protect(connection *c, const chronik_config *config, const char *request, connection_tls *by_options,
+                    char why[HTTP_WHY_BYTES]) {
+    if (http_trust) return connection_secure(c, http_trust, why);
+    if (http_tls_wanted(config, c))
+        return http_tls_read(config, by_options, why) && connection_secure(c, by_options, why);
+
+    const bool exposes_login = http_authorization && strstr(request, http_authorization) && !connection_is_local(c);
+    if (exposes_login) http_refuse_plaintext(c->host);
+    return !exposes_login;
 }
 
 char *http_exchange(const chronik_config *config, const http_address *at, const char *request,
                     char why[HTTP_WHY_BYTES]) {
-    char *answer = NULL;
     if (directory_is_open()) return exchange_with_directory(request, why);
-    if (http_transport) return http_transport(at->host, at->port, request, why);
-    int fd = http_connect(at->host, at->port);
-    if (fd >= 0 && http_tls_wanted(config, fd))
-        answer = http_tls_exchange(config, fd, at->host, request, why);
-    else if (fd < 0 && cnk_part_is_left_out(CNK_PART_HTTP))
-        snprintf(why, HTTP_WHY_BYTES, "%s; %s, so ask a node that has it", strerror(errno),
-                 cnk_part_refusal(CNK_PART_HTTP));
-    else if (fd < 0 || !send_all(fd, request, strlen(request)) || !(answer = http_receive_all(receive_plain, &fd)))
-        snprintf(why, HTTP_WHY_BYTES, "%s", strerror(errno));
-    if (fd >= 0) close(fd);
-    return answer;
+
+    connection c;
+    if (!connection_open(&c, at->host, at->port, http_timeout_s * 1000, why)) {
+        const size_t len = strlen(why);
+        if (cnk_part_is_left_out(CNK_PART_HTTP))
+            snprintf(why + len, HTTP_WHY_BYTES - len, "; %s, so ask a node that has it",
+                     cnk_part_refusal(CNK_PART_HTTP));
+        return NULL;
+    }
+
+    connection_tls by_options = {0};
+    char *response = protect(&c, config, request, &by_options, why) ? send_and_receive(&c, request, why) : NULL;
+    connection_close(&c);
+    http_tls_free(&by_options);
+    return response;
 }
 
 /* To be freed; NULL: no memory. */

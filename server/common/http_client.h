@@ -7,6 +7,7 @@
 
 #include <chronik/node.h>
 
+#include "connection.h"
 #include "http_stream.h"
 
 typedef struct http_response {
@@ -37,26 +38,26 @@ int http_show(const chronik_config *config, const char *method, const char *targ
 
 /* ---- other ways to the node --------------------------------------------------------------------------------------- */
 
-enum { HTTP_WHY_BYTES = 256 };
-/* A program's own way, where it sets one: sends the request and returns all of the answer, to be freed. NULL: `why` says what went wrong. */
-typedef char *http_carrier(const char *host, const char *port, const char *request, char why[HTTP_WHY_BYTES]);
-extern http_carrier *http_transport;
+enum { HTTP_WHY_BYTES = CONNECTION_WHY_BYTES };
+/* Where a program sets it, every request goes over TLS with this trust. NULL: the options of chronikd decide. */
+extern connection_tls *http_trust;
 
 typedef struct http_address {
     const char *host, *port;
 } http_address;
 /* Where a program sets it: called before the first request with the address of the configuration, which it may change. */
 extern void (*http_locate)(http_address *at);
-/* Sends a request as it stands, without a key. Returns as an http_carrier does. */
+/* Sends a request as it stands, without a key. Returns all of the response, to be freed. NULL: `why` has the cause. */
 char *http_exchange(const chronik_config *config, const http_address *at, const char *request,
                     char why[HTTP_WHY_BYTES]);
 
 extern const char
     *http_authorization; /* the value of Authorization, which stands in for the key where there is none; NULL: none */
+/* That value shows a password or a token, so it leaves this machine only over TLS. A program that sets it also sets this function, which ends the
+ * program in place of such a request. */
+extern void (*http_refuse_plaintext)(const char *host);
 extern const char *http_previews; /* the value of Chronik-Preview, for all methods but GET; NULL: none */
 /* Calls `receive` until it returns 0 or less. All that has come, with a NUL behind it, to be freed; NULL: no memory. */
 char *http_receive_all(ssize_t (*receive)(void *arg, char *to, size_t len), void *arg);
-int http_connect(const char *host, const char *port); /* a socket, or -1 */
-bool http_is_local(int fd);                           /* both ends of the connection have the same address */
 
 #endif

@@ -12,6 +12,7 @@
 #include <event2/event.h>
 #include <librdkafka/rdkafka.h>
 
+#include "certificates.h"
 #include "broker/kclient/kclient.h"
 #include "common/directory.h"
 #include "node/shared/tool.h"
@@ -19,7 +20,6 @@
 #include "platform/base/map.h"
 #include "print.h"
 #include "properties.h"
-#include "stream.h"
 
 enum { RESPONSE_BYTES_MAX = 1 << 30, PAUSE_MS = 100, CHUNK_BYTES = 512, APIS = 128 };
 enum { SAME_WAIT_MS = 1000 }; /* steps of a command that follow each other so closely share one timeout */
@@ -193,13 +193,14 @@ static _Noreturn void die_of_failure(void) {
     ctl_die(CTL_FAILED, "%s", text);
 }
 
-/* The failure lacks the certificate, so a second handshake fetches it. */
+/* The failure lacks the certificate, so another connection fetches it. */
 static const char *why_untrusted(void) {
-    ctl_stream s;
-    char why[256];
-    if (ctl_stream_open(&s, failure.address.host, failure.address.port, timeout_ms, why, sizeof why))
-        ctl_stream_close(&s);
-    return s.is_other_host ? ctl_text("%s", why) : ctl_text(CTL_TLS_UNTRUSTED, failure.detail);
+    connection c;
+    char why[CONNECTION_WHY_BYTES];
+    if (connection_open(&c, failure.address.host, ctl_text("%d", failure.address.port), timeout_ms, why))
+        (void)connection_secure(&c, ctl_trust(), why);
+    connection_close(&c);
+    return c.is_other_host ? ctl_text("%s", why) : ctl_text(CNK_TLS_UNTRUSTED "%s. " CTL_CA_REMEDY, failure.detail);
 }
 
 /* Returns why no broker is there. Any other failure ends the program. */
@@ -207,7 +208,7 @@ static const char *absence(void) {
     const bool at_first_request = strcmp(failure.detail, "ApiVersions") == 0,
                silent = failure.cause == CNK_KCLIENT_SILENT;
     if (failure.cause == CNK_KCLIENT_UNREACHABLE) return ctl_text("%s", failure.detail);
-    if (failure.cause == CNK_KCLIENT_TLS_FAILED) return ctl_text(CTL_TLS_FAILED, failure.detail);
+    if (failure.cause == CNK_KCLIENT_TLS_FAILED) return ctl_text(CONNECTION_TLS_FAILED "%s", failure.detail);
     if (failure.cause == CNK_KCLIENT_UNTRUSTED) return why_untrusted();
     if (at_first_request && waits && (silent || failure.cause == CNK_KCLIENT_TURNED_AWAY))
         return "it has closed the connection, or has not answered";

@@ -10,6 +10,7 @@
 #include <chronik/store.h>
 #include <openssl/evp.h>
 
+#include "certificates.h"
 #include "check.h"
 #include "child.h"
 #include "common/cluster.h"
@@ -29,28 +30,17 @@
 #include "properties.h"
 #include "schedule.h"
 #include "schema.h"
-#include "stream.h"
 #include "undo.h"
 
-/* HTTP's login shows the password, which SCRAM never does. So without TLS it does not leave this machine. */
-static char *carry(const char *host, const char *port, const char *request, char why[HTTP_WHY_BYTES]) {
-    ctl_stream s;
-    char *answer = NULL;
-    if (!ctl_stream_open(&s, host, (int)strtol(port, NULL, 10), http_timeout_s * 1000, why, HTTP_WHY_BYTES))
-        return NULL;
-    if (!s.tls && http_authorization && strstr(request, http_authorization) && !http_is_local(s.fd))
-        ctl_die(CTL_USAGE, "the %s is not sent to %s without TLS: -X ssl.ca.location=FILE, or --admin-api-key",
-                ctl_secure.token_file ? "token" : "password", host);
-    if (ctl_stream_send(&s, request, strlen(request))) answer = http_receive_all(ctl_stream_some, &s);
-    if (!answer || !answer[0]) snprintf(why, HTTP_WHY_BYTES, "it has closed the connection");
-    ctl_stream_close(&s);
-    if (answer && answer[0]) return answer;
-    free(answer);
-    return NULL;
+/* HTTP's login shows the password, which SCRAM never does. */
+static void refuse_plaintext(const char *host) {
+    ctl_die(CTL_USAGE, "the %s is not sent to %s without TLS: -X ssl.ca.location=FILE, or --admin-api-key",
+            ctl_secure.token_file ? "token" : "password", host);
 }
 
 static void follow_properties(void) {
-    if (ctl_secure.tls || ctl_secure.login) http_transport = carry;
+    if (ctl_secure.tls) http_trust = ctl_trust();
+    http_refuse_plaintext = refuse_plaintext;
     if (ctl_secure.token_file) http_authorization = ctl_text("Bearer %s", ctl_token());
     if (!ctl_secure.login || ctl_secure.token_file) return;
     const char *pair = ctl_text("%s:%s", ctl_secure.user, ctl_secure.password);
@@ -85,7 +75,7 @@ static chronik_config *load(const ctl *c, char **argv, int *argc) {
     ctl_data_dir_apply(c, config);
     if (directory_is_open()) return config;
 
-    ctl_locate(c, config, carry);
+    ctl_locate(c, config);
     follow_properties();
     return config;
 }

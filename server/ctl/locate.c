@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
+#include "certificates.h"
 #include "child.h"
 #include "client.h"
 #include "common/http_client.h"
@@ -35,7 +35,6 @@ const char *ctl_locate_refusal;
 
 static const ctl *command;
 static chronik_config *settings;
-static http_carrier *tls_carrier;
 
 static bool is_here(const char *host) {
     return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
@@ -102,11 +101,11 @@ static void go_unchecked(const char *brokers, const http_address *at, const ctl_
     const http_address first = split(brokers, DEFAULT_KAFKA_PORT);
     if (why->is_of_tls) ctl_note("%s", why->text);
     if (is_given("http.port") || strcmp(first.port, DEFAULT_KAFKA_PORT) == 0) return;
-    const int fd = http_connect(first.host, first.port);
-    if (fd < 0)
+    connection c;
+    if (!connection_open(&c, first.host, first.port, http_timeout_s * 1000, (char[CONNECTION_WHY_BYTES]){0}))
         ctl_die(CTL_FAILED, "no broker answers at %s; name another with -b, or its HTTP port with --http-port",
                 brokers);
-    close(fd);
+    connection_close(&c);
 
     if (!why->is_of_tls && why->text[0]) ctl_note("%s", why->text);
     ctl_note("%s %s its HTTP port, so port %s is asked; --http-port names another", brokers,
@@ -134,7 +133,7 @@ static http_address follow_url(const char *brokers, const description *d) {
                 brokers);
     const bool https = strncmp(d->url, "https://", 8) == 0;
     ctl_secure.tls |= https;
-    if (https) http_transport = tls_carrier;
+    if (https) http_trust = ctl_trust();
     const http_address told = split(d->url, https ? "443" : "80"), near = {d->host, told.port};
     const bool differ = strcmp(told.host, near.host) != 0;
     if (differ && is_here(near.host) && !objection(&near, d->cluster)) return near;
@@ -167,12 +166,11 @@ static void locate(http_address *at) {
     if (!is_here(at->host) && !is_given("data.dir")) set("data.dir", "/nonexistent");
 }
 
-void ctl_locate(const ctl *c, chronik_config *config, http_carrier *over_tls) {
+void ctl_locate(const ctl *c, chronik_config *config) {
     const char *brokers = ctl_value(c, CTL_BROKERS);
     int it = 0;
     command = c;
     settings = config;
-    tls_carrier = over_tls;
     if (strcmp(brokers, DEFAULT_BROKER) != 0 || ctl_locate_checks_always)
         set("bind.addr", split(brokers, DEFAULT_KAFKA_PORT).host);
     else if (is_given("bind.addr") || is_given("config") || (is_given("http.port") && !ctl_next(c, CTL_BROKERS, &it)))

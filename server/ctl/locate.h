@@ -5,11 +5,10 @@
 #include <chronik/node.h>
 
 #include "commands.h"
-#include "common/http_client.h"
 
 /* Directs the HTTP client to that broker. Nothing is sent until the client's first request; the program ends then if the port cannot be
- * found, or belongs to another cluster. Borrows its arguments. `over_tls` carries the requests if the broker names an https address. */
-void ctl_locate(const ctl *c, chronik_config *config, http_carrier *over_tls);
+ * found, or belongs to another cluster. Borrows its arguments. An https address turns TLS on. */
+void ctl_locate(const ctl *c, chronik_config *config);
 extern bool ctl_locate_checks_always; /* no port is used unchecked */
 /* If it is set, a broker that answers without naming its HTTP port ends the program with this sentence. */
 extern const char *ctl_locate_refusal;

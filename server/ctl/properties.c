@@ -8,11 +8,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "certificates.h"
 #include "common/input.h"
 #include "context.h"
 #include "options.h"
 #include "print.h"
-#include "stream.h"
 
 enum { PROPERTIES_MAX = 256, TOKEN_BYTES_MAX = 65536 };
 

@@ -112,7 +112,7 @@ def test_ctl(d):
         )
         assert 'User:bob needs the permission DESCRIBE' in secret(b, 'chronik-ctl', '127.0.0.1', *trust, *bob)
         assert 'not trusted' in secret(b, 'chronik-ctl', '127.0.0.1', '-X', f'ssl.ca.location={other_ca}', *alice)
-        hosts = 'mismatch. Connect to a host that it names: IP Address:127.0.0.1'
+        hosts = 'not for this host; connect to a host that it names: 127.0.0.1'
         assert hosts in secret(b, 'chronik-ctl', '127.0.0.2', *trust, *alice)
         with relay(b, '127.0.0.2', 'kafka') as (port, _):
             ctl(
@@ -125,6 +125,7 @@ def test_ctl(d):
                 words=[hosts],
                 ASAN_OPTIONS='detect_leaks=0',
             )
+        assert secret(b, 'chronik-ctl', '127.0.0.1', '--tls-ca-cert', ca, *alice, *KEY) == 'ok'
         assert 'the password is not sent' in secret(b, 'chronik-ctl', '127.0.0.2', *alice)
         assert status(b, 'chronik-ctl', '127.0.0.1', *alice)[0] == 'ok'
         c, value = (
