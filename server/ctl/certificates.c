@@ -144,8 +144,8 @@ static void load_system_store(X509_STORE *store) {
     ERR_clear_error();
 }
 
-/* Returns the system's root CAs as PEM, with the certificates that it rejects; NULL: there are none. A provider that read the system's store itself
- * would also trust an intermediate CA there whose root is missing. */
+/* Returns the system's root CAs as PEM, with the certificates that it rejects; NULL: there are none. mbedtls has no store of the system, and would trust
+ * an intermediate CA whose root is missing. */
 static const char *system_roots(void) {
     X509_STORE *store = X509_STORE_new();
     BIO *to = BIO_new(BIO_s_mem());
@@ -171,15 +171,14 @@ connection_tls *ctl_trust(void) {
     const ctl_security *s = &ctl_secure;
     if (tls.provider) return &tls;
 
+    const cnk_tls_provider *openssl = cnk_tls_openssl();
+    tls.provider = openssl ? openssl : &cnk_tls_mbedtls;
     tls.ca_remedy = CTL_CA_REMEDY;
     tls.options = (cnk_tls_options){.certificates = s->certificate,
                                     .key = ctl_pem_check(),
-                                    .authorities = s->ca || s->any_certificate ? s->ca : system_roots(),
+                                    .authorities = s->ca || s->any_certificate || openssl ? s->ca : system_roots(),
+                                    .needs_root = !s->ca,
                                     .any_name = s->any_name,
                                     .any_certificate = s->any_certificate};
-
-    /* Without CAs, OpenSSL would turn to the system's store, and mbedtls trusts nobody. */
-    const cnk_tls_provider *openssl = tls.options.authorities || s->any_certificate ? cnk_tls_openssl() : NULL;
-    tls.provider = openssl ? openssl : &cnk_tls_mbedtls;
     return &tls;
 }

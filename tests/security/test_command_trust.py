@@ -67,6 +67,8 @@ def keys(tmp_path_factory):
     openssl('pkcs8 -topk8 -v2 des3 -in client.key -passout pass:secret -out locked.key')
     openssl('pkcs12 -export -in client.pem -passout pass:secret -out client.p12')
     openssl('pkcs12 -export -nokeys -in ca.crt -passout pass:secret -out ca.p12')
+    (d / 'chainless.pem').write_text((d / 'member.key').read_text() + (d / 'member.crt').read_text())
+    (d / 'both.crt').write_text((d / 'ca.crt').read_text() + (d / 'team.crt').read_text())
     (d / 'hashed').mkdir()
     shutil.copy(d / 'ca.crt', d / 'hashed')
     openssl('rehash hashed')
@@ -254,6 +256,7 @@ def test_ctl_trusts_the_systems_roots_unless_a_ca_is_named(keys):
 
     accepted(run('node', file='ca.crt'))
     accepted(run('member', file='ca.crt'))
+    accepted(run('chainless', file='both.crt'))
     accepted(run('node', folder='missing:hashed'))
 
     refused(run('node'), 'not trusted', 'ssl.ca.location')

@@ -406,7 +406,7 @@ static bool configure(void *context, const cnk_tls_options *o) {
     if (o->versions == CNK_TLS_ONLY_1_2 && !ssl.SSL_CTX_ctrl(context, CTRL_MAX_PROTO_VERSION, TLS1_2, NULL))
         return false;
     return ssl.SSL_CTX_ctrl(context, CTRL_MIN_PROTO_VERSION, o->versions == CNK_TLS_ONLY_1_3 ? TLS1_3 : TLS1_2, NULL) &&
-           ssl.X509_STORE_set_flags(ssl.SSL_CTX_get_cert_store(context), V_FLAG_PARTIAL_CHAIN) &&
+           (o->needs_root || ssl.X509_STORE_set_flags(ssl.SSL_CTX_get_cert_store(context), V_FLAG_PARTIAL_CHAIN)) &&
            ssl.SSL_CTX_set_num_tickets(context, 0) &&
            (o->foreign || (ssl.SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20") &&
                            (!o->is_busy || ssl.SSL_CTX_set_ciphersuites(context, BUSY_SUITES))));

@@ -41,7 +41,8 @@ typedef struct cnk_tls_options {
     /* With `dials`: the server is no node. `certificates` may be NULL, and the host is sent (RFC 6066). OpenSSL offers its default
      * ciphers, and without `authorities` trusts the system's. */
     bool foreign;
-    bool any_name; /* with `foreign`: the certificate may be for another host */
+    bool any_name;   /* with `foreign`: the certificate may be for another host */
+    bool needs_root; /* OpenSSL: a trusted intermediate authority counts only if its root is trusted too */
     /* Nobody need have signed the other side's certificate. A server still insists on one if `clients` says so. */
     bool any_certificate;
     bool is_busy; /* sessions are few, and carry many small messages: they spend memory to save time */
