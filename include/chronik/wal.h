@@ -104,7 +104,8 @@ CHRONIK_API int chronik_wal_sync(chronik_wal *wal, chronik_error *err);
 CHRONIK_API int chronik_wal_flush(chronik_wal *wal, chronik_queue *queue, void *opaque);
 
 /* Reads an entry: up to `size` bytes into buf; *ret_len is its whole length, also where it is larger. ENOTFOUND;
- * ECORRUPT: it is damaged, or was lost to damage before a repair (chronik_wal_fsck); EIO. */
+ * ECORRUPT: it is damaged, or was lost to damage before a repair (chronik_wal_fsck); EIO.
+ * Entries in files pass through a cache of 8 MiB, which reads ahead. */
 CHRONIK_API int chronik_wal_read(chronik_wal *wal, uint64_t stream, uint64_t index, void *buf, size_t size,
                                  chronik_error *err, size_t *ret_len);
 
