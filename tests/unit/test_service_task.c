@@ -133,6 +133,85 @@ START_TEST(test_a_refusal_reaches_each_part) {
 }
 END_TEST
 
+static cnk_ensure_topic ensure;
+static void ensure_topic(void) { cnk_service_ensure_topic(&task, &ensure, on_step); }
+
+static int ensure_for(cnk_topic_purpose purpose, const char *name, bool validate_only) {
+    ensure = (cnk_ensure_topic){
+        .context = &nobody, .purpose = purpose, .topic.name = cnk_text_of(name), .validate_only = validate_only};
+    expect_step(ensure_topic);
+    ck_assert_int_eq(task.error, ensure.topic.error);
+    return task.error;
+}
+
+static bool exists(const char *name) {
+    return cnk_meta_topic_any(cnk_shard_image(cnk_broker_shard(w.broker, SHARD)), name, strlen(name)) != NULL;
+}
+
+START_TEST(test_a_topic_is_created_once_and_not_by_a_validation) {
+    begin(_i);
+    ck_assert_int_eq(ensure_for(CNK_FOR_USER, "new", true), 0);
+    ck_assert_int_eq(ensure.topic.partitions_made, w.options.num_partitions);
+    ck_assert(!exists("new"));
+
+    ck_assert_int_eq(ensure_for(CNK_FOR_USER, "new", false), 0);
+    ck_assert_int_eq(ensure.topic.partitions_made, w.options.num_partitions);
+    ck_assert(exists("new"));
+
+    const cnk_uuid id = ensure.topic.topic_id;
+    ck_assert_int_eq(ensure_for(CNK_FOR_USER, "new", false), 0);
+    ck_assert_int_eq(ensure.topic.partitions_made, 0);
+    ck_assert(cnk_uuid_equal(&ensure.topic.topic_id, &id));
+    end();
+}
+END_TEST
+
+START_TEST(test_the_purpose_selects_the_rules) {
+    static const struct {
+        cnk_topic_purpose purpose;
+        int missing, existing;
+    } cases[] = {{CNK_FOR_USER, CHRONIK_EUNKNOWNTOPIC, 0},
+                 {CNK_FOR_INTERNAL, 0, 0},
+                 {CNK_FOR_LETTERS, 0, CHRONIK_ETOPICEXISTS},
+                 {CNK_FOR_INDEX, 0, CHRONIK_ETOPICEXISTS}};
+    world_new();
+    w.options.auto_create_topics = false;
+    boot(2);
+    make_topic();
+    task = cnk_service_task_inner(cnk_broker_shard(w.broker, SHARD));
+
+    ck_assert_int_eq(ensure_for(cases[_i].purpose, "new", false), cases[_i].missing);
+    ck_assert_int_eq(exists("new"), cases[_i].missing == 0);
+    ck_assert_int_eq(ensure_for(cases[_i].purpose, "t", false), cases[_i].existing);
+    teardown();
+}
+END_TEST
+
+static void count_step(cnk_ensure_topic *op) { steps += op->topic.error == CHRONIK_ECANCELED; }
+
+/* The last one is over the limit of operations. */
+static void ensure_too_many(void) {
+    static cnk_ensure_topic ops[CNK_ADMIN_MAX + 1];
+    cnk_shard *shard = cnk_broker_shard(w.broker, SHARD);
+    for (size_t i = 0; i <= CNK_ADMIN_MAX; i++) {
+        ops[i] = (cnk_ensure_topic){.topic.name = route.topic, .done = count_step};
+        ck_assert_int_eq(cnk_broker_ensure_topic(shard, &ops[i]), i < CNK_ADMIN_MAX ? CNK_PENDING : CHRONIK_EAGAIN);
+    }
+
+    ck_assert_int_eq(ops[CNK_ADMIN_MAX].topic.error, CHRONIK_EAGAIN);
+    for (size_t i = 0; i <= CNK_ADMIN_MAX; i++) cnk_broker_ensure_topic_cancel(&ops[i]);
+}
+
+START_TEST(test_a_refused_or_cancelled_creation_has_its_error) {
+    begin(true);
+    steps = 0;
+    on_shard(ensure_too_many);
+    sim_world_run(w.sim, SIM_SECOND);
+    ck_assert_uint_eq(steps, CNK_ADMIN_MAX);
+    end();
+}
+END_TEST
+
 static cnk_service_bounds bounds;
 static void find_bounds(void) { cnk_service_find_bounds(&task, &bounds, on_step); }
 static void trim(void) { cnk_service_delete_records(&task, &cut, on_step); }
@@ -208,6 +287,9 @@ int main(void) {
     tcase_set_timeout(tc, 60);
     tcase_add_loop_test(tc, test_the_first_failed_part_gives_the_error, 0, 2);
     tcase_add_loop_test(tc, test_a_refusal_reaches_each_part, 0, 2);
+    tcase_add_loop_test(tc, test_a_topic_is_created_once_and_not_by_a_validation, 0, 2);
+    tcase_add_loop_test(tc, test_the_purpose_selects_the_rules, 0, 4);
+    tcase_add_test(tc, test_a_refused_or_cancelled_creation_has_its_error);
     tcase_add_loop_test(tc, test_a_scan_reads_its_range_and_notices_deleted_records, 0, 2);
     tcase_add_loop_test(tc, test_a_cancel_ends_a_wait_once, 0, 2);
     tcase_add_test(tc, test_a_limit_holds_for_one_operation);

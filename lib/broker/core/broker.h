@@ -29,6 +29,7 @@
 
 #include "broker/admin/op_acls.h"
 #include "broker/admin/op_configs.h"
+#include "broker/admin/op_ensure_topic.h"
 #include "broker/admin/op_logout.h"
 #include "broker/admin/op_quotas.h"
 #include "broker/admin/op_tokens.h"

@@ -4,7 +4,7 @@
 typedef struct offsets_state {
     cnk_kafka_txns txns;
     cnk_add_offsets_to_txn_request in;
-    cnk_kafka_own_topic topic;
+    cnk_ensure_topic create;
     cnk_txn_partition partition;
 } offsets_state;
 
@@ -16,14 +16,9 @@ static int answer(cnk_kafka_request *r) {
     return cnk_kafka_answer(r, &out);
 }
 
-static int go_on(cnk_kafka_request *r, int error) {
-    offsets_state *s = r->op;
-    (void)error; /* the topic has been made, or the client asks again */
-    s->txns.calls[0].call.head.error = CHRONIK_ECOORDINATORUNAVAILABLE;
-    return answer(r);
-}
+static void created(cnk_ensure_topic *op) { cnk_kafka_request_finish(op->arg, answer(op->arg)); }
 
-static void cancel(cnk_kafka_request *r) { cnk_kafka_own_topic_cancel(&((offsets_state *)r->op)->topic); }
+static void cancel(cnk_kafka_request *r) { cnk_broker_ensure_topic_cancel(&((offsets_state *)r->op)->create); }
 
 int cnk_kafka_handle_add_offsets_to_txn(cnk_kafka_request *r) {
     offsets_state *s = cnk_kafka_request_alloc(r, 1, sizeof *s);
@@ -39,10 +34,16 @@ int cnk_kafka_handle_add_offsets_to_txn(cnk_kafka_request *r) {
     }
     const int32_t partitions = cnk_broker_group_partitions(cnk_kafka_request_shard(r));
     if (partitions == 0) {
+        s->txns.calls[0].call.head.error = CHRONIK_ECOORDINATORUNAVAILABLE; /* the client asks again */
         r->cancel = cancel;
-        code = cnk_kafka_own_topic_make(r, &s->topic, CNK_COORD_GROUPS_TOPIC, go_on);
-        if (code == CNK_PENDING) return code;
-        code = go_on(r, 0);
+        s->create = (cnk_ensure_topic){.context = &r->context,
+                                       .purpose = CNK_FOR_INTERNAL,
+                                       .topic.name = cnk_text_of(CNK_COORD_GROUPS_TOPIC),
+                                       .timeout_ms = CNK_KAFKA_AUTO_CREATE_MS,
+                                       .done = created,
+                                       .arg = r};
+        if (cnk_broker_ensure_topic(cnk_kafka_request_shard(r), &s->create) == CNK_PENDING) return CNK_PENDING;
+        code = answer(r);
         return code ? code : CNK_DONE;
     }
     cnk_txn_request *call = &s->txns.calls[0].call;

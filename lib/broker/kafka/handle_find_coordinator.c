@@ -9,14 +9,14 @@ enum { KEY_GROUP = 0, KEY_TRANSACTION = 1, KEY_SHARE = 2 };
 
 typedef struct find_state {
     cnk_find_coordinator_request in;
-    cnk_kafka_own_topic topic;
+    cnk_ensure_topic create;
 } find_state;
 
 static int16_t refusal(const find_state *s, cnk_kafka_string *ret_text) {
     *ret_text = CNK_KAFKA_STRING_NULL;
     switch (s->in.key_type) {
     case KEY_GROUP:
-    case KEY_TRANSACTION: return s->topic.topic.error ? CNK_KAFKA_COORDINATOR_NOT_AVAILABLE : CNK_KAFKA_NONE;
+    case KEY_TRANSACTION: return s->create.topic.error ? CNK_KAFKA_COORDINATOR_NOT_AVAILABLE : CNK_KAFKA_NONE;
     case KEY_SHARE:
         *ret_text = CNK_KAFKA_STRING("Only brokers use share coordinators");
         return CNK_KAFKA_INVALID_REQUEST;
@@ -93,12 +93,12 @@ static int answer(cnk_kafka_request *r, const find_state *s) {
     return cnk_kafka_answer(r, &out);
 }
 
-static int go_on(cnk_kafka_request *r, int error) {
-    (void)error;
-    return answer(r, r->op);
+static void created(cnk_ensure_topic *op) {
+    cnk_kafka_request *r = op->arg;
+    cnk_kafka_request_finish(r, answer(r, r->op));
 }
 
-static void cancel(cnk_kafka_request *r) { cnk_kafka_own_topic_cancel(&((find_state *)r->op)->topic); }
+static void cancel(cnk_kafka_request *r) { cnk_broker_ensure_topic_cancel(&((find_state *)r->op)->create); }
 
 /* The topic that is missing; NULL: none is. */
 static const char *missing(cnk_shard *shard, int key_type) {
@@ -119,7 +119,13 @@ int cnk_kafka_handle_find_coordinator(cnk_kafka_request *r) {
     const char *name = may_any(r, s) ? missing(shard, s->in.key_type) : NULL;
     if (name) {
         r->cancel = cancel;
-        if (cnk_kafka_own_topic_make(r, &s->topic, name, go_on) == CNK_PENDING) return CNK_PENDING;
+        s->create = (cnk_ensure_topic){.context = &r->context,
+                                       .purpose = CNK_FOR_INTERNAL,
+                                       .topic.name = cnk_text_of(name),
+                                       .timeout_ms = CNK_KAFKA_AUTO_CREATE_MS,
+                                       .done = created,
+                                       .arg = r};
+        if (cnk_broker_ensure_topic(shard, &s->create) == CNK_PENDING) return CNK_PENDING;
     }
     code = answer(r, s);
     return code ? code : CNK_DONE;

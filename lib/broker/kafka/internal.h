@@ -368,18 +368,6 @@ int cnk_kafka_txns_start(cnk_kafka_request *r, cnk_kafka_txns *t);
 bool cnk_kafka_may_txn(const cnk_kafka_request *r, cnk_text id); /* likewise */
 int16_t cnk_kafka_txn_error(int code, bool knows_fenced);        /* whether the request's version has PRODUCER_FENCED */
 
-/* An internal topic, made on behalf of a request. CNK_PENDING: the request is finished later with what go_on returns. CNK_DONE: it is over,
- * topic.error says how. */
-typedef struct cnk_kafka_own_topic {
-    cnk_create_topics create;
-    cnk_create_topic topic;
-    cnk_kafka_request *request;
-    int (*go_on)(cnk_kafka_request *r, int error);
-} cnk_kafka_own_topic;
-int cnk_kafka_own_topic_make(cnk_kafka_request *r, cnk_kafka_own_topic *t, const char *name,
-                             int (*go_on)(cnk_kafka_request *r, int error));
-void cnk_kafka_own_topic_cancel(cnk_kafka_own_topic *t);
-
 /* ---- by hand ---------------------------------------------------------------------------------------------------- */
 
 /* A Produce request: topics, and their parts in one array, in the request's order. */

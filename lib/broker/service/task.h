@@ -13,6 +13,7 @@
 #include "broker/admin/op_acls.h"
 #include "broker/admin/op_configs.h"
 #include "broker/admin/op_deleted.h"
+#include "broker/admin/op_ensure_topic.h"
 #include "broker/admin/op_quotas.h"
 #include "broker/admin/op_topics.h"
 #include "broker/request/op_groups.h"
@@ -88,6 +89,8 @@ void cnk_service_measure(cnk_service_task *task, cnk_measure *op, cnk_service_st
 void cnk_service_group(cnk_service_task *task, cnk_group_call *op, cnk_service_step *next);
 /* Creates topics. */
 void cnk_service_create_topics(cnk_service_task *task, cnk_create_topics *op, cnk_service_step *next);
+/* Creates a topic on first use. */
+void cnk_service_ensure_topic(cnk_service_task *task, cnk_ensure_topic *op, cnk_service_step *next);
 /* Adds partitions to topics. */
 void cnk_service_create_partitions(cnk_service_task *task, cnk_create_partitions *op, cnk_service_step *next);
 /* Deletes topics. */

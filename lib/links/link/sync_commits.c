@@ -503,12 +503,9 @@ static void on_created(cnk_sync *s) {
 }
 
 static void create_coordinators(cnk_sync *s) {
-    cnk_create_topic *topic = cnk_sync_array(s, 1, sizeof *topic);
-    if (topic == NULL) return;
-    *topic = (cnk_create_topic){.name = cnk_text_of(CNK_COORD_GROUPS_TOPIC), .partitions = -1, .replication = -1};
-    s->op.create = (cnk_create_topics){
-        .timeout_ms = CNK_SYNC_CALL_MS, .automatic = true, .coordinator = true, .topics = topic, .topic_count = 1};
-    cnk_service_create_topics(&s->task, &s->op.create, cnk_sync_then(s, on_created));
+    s->op.create = (cnk_ensure_topic){
+        .purpose = CNK_FOR_INTERNAL, .topic.name = cnk_text_of(CNK_COORD_GROUPS_TOPIC), .timeout_ms = CNK_SYNC_CALL_MS};
+    cnk_service_ensure_topic(&s->task, &s->op.create, cnk_sync_then(s, on_created));
 }
 
 static void compare_from(cnk_sync *s, cnk_sync_group *g) {

@@ -217,7 +217,7 @@ struct cnk_sync {
         cnk_list_offsets offsets;
         cnk_group_call group;
         cnk_share_offsets share;
-        cnk_create_topics create;
+        cnk_ensure_topic create;
         cnk_alter_configs alter;
         cnk_delete_records trim;
         cnk_describe describe;

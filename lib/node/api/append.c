@@ -88,8 +88,7 @@ typedef struct append_run {
     lane *lanes; /* by partition; there are fewer with each round */
     size_t lane_count;
     cnk_produce produce;
-    cnk_create_topics create;
-    cnk_create_topic topic;
+    cnk_ensure_topic create;
     cnk_topic_setting target; /* of `topic` */
     cnk_list_offsets list;
     cnk_list_offsets_part end;
@@ -808,7 +807,7 @@ static void on_created(cnk_service_task *task) {
     } else if (task->error) {
         fail(call, task->error, task->text && task->text[0] ? task->text : chronik_strerror(task->error));
     } else if (run->create.validate_only) {
-        on_validated(call, run->topic.partitions_made);
+        on_validated(call, run->create.topic.partitions_made);
     } else {
         run->asked = true;
         find_topic(task);
@@ -824,20 +823,17 @@ static void create(cnk_api_call *call, bool validate_only) {
         return;
     }
     cnk_api_sign(call);
-    run->topic = (cnk_create_topic){.name = cnk_text_of(call->append->topic), .partitions = -1, .replication = -1};
+    run->create = (cnk_ensure_topic){.context = cnk_api_context(call, ms),
+                                     .topic.name = cnk_text_of(call->append->topic),
+                                     .timeout_ms = ms,
+                                     .validate_only = validate_only};
     if (call->append->schedule_target) {
         run->target = (cnk_topic_setting){cnk_text_of(CNK_SCHEDULE_TARGET), cnk_text_of(call->append->schedule_target)};
-        run->topic.settings = &run->target;
-        run->topic.setting_count = 1;
+        run->create.topic.settings = &run->target;
+        run->create.topic.setting_count = 1;
     }
 
-    run->create = (cnk_create_topics){.context = cnk_api_context(call, ms),
-                                      .timeout_ms = ms,
-                                      .validate_only = validate_only,
-                                      .automatic = true,
-                                      .topics = &run->topic,
-                                      .topic_count = 1};
-    cnk_service_create_topics(&call->task, &run->create, on_created);
+    cnk_service_ensure_topic(&call->task, &run->create, on_created);
 }
 
 /* A refused write creates no topic. Only the leader of the metadata knows a new topic's partitions, and whether the topic

@@ -115,8 +115,7 @@ typedef struct client_call {
         } produce;
         struct {
             cnk_produce op;
-            cnk_create_topics create;
-            cnk_create_topic topic;
+            cnk_ensure_topic create;
             struct keyed_record *records;
             size_t record_count;
             cnk_writer *batches;     /* one for each part */

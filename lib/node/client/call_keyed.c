@@ -103,8 +103,8 @@ static void keyed_free(client_call *call) {
 }
 
 static void keyed_cancel(client_call *call) {
-    if (call->u.keyed.create.admin)
-        cnk_broker_create_topics_cancel(&call->u.keyed.create);
+    if (call->u.keyed.create.request.admin)
+        cnk_broker_ensure_topic_cancel(&call->u.keyed.create);
     else if (call->u.keyed.op.part_count > 0)
         cnk_broker_produce_cancel(&call->u.keyed.op);
 }
@@ -377,11 +377,11 @@ bool cnk_client_keyed_misfits(client_call *call) {
     return misfits;
 }
 
-bool cnk_client_keyed_refuse(client_call *call, const cnk_create_topics *op) {
-    if (!op->validate_only || op->topics->error || op->topics->partitions_made <= 0) return false;
+bool cnk_client_keyed_refuse(client_call *call, const cnk_ensure_topic *op) {
+    if (!op->validate_only || op->topic.error || op->topic.partitions_made <= 0) return false;
 
     const cnk_meta_topic topic = planned_topic(call);
-    if (!refuses_all(call, &topic.settings, (uint32_t)op->topics->partitions_made)) {
+    if (!refuses_all(call, &topic.settings, (uint32_t)op->topic.partitions_made)) {
         drop_batches(call);
         return false;
     }
@@ -391,14 +391,14 @@ bool cnk_client_keyed_refuse(client_call *call, const cnk_create_topics *op) {
     return true;
 }
 
-static void created(cnk_create_topics *op) {
+static void created(cnk_ensure_topic *op) {
     client_call *call = op->arg;
     /* A retry here could fall behind a later call, so the program repeats it. */
-    if (call->u.keyed.topic.error == CHRONIK_ENOTCONTROLLER)
+    if (op->topic.error == CHRONIK_ENOTCONTROLLER)
         cnk_call_answer(call, CHRONIK_ELEADERUNAVAILABLE,
                         "The topic cannot be made while the metadata has no leader. Repeat the call later");
-    else if (call->u.keyed.topic.error)
-        cnk_call_answer(call, call->u.keyed.topic.error, call->u.keyed.topic.error_text);
+    else if (op->topic.error)
+        cnk_call_answer(call, op->topic.error, op->topic.error_text);
     else if (cnk_client_keyed_refuse(call, op))
         cnk_client_keyed_answer(call);
     else if (op->validate_only && !call->canceled)
@@ -408,19 +408,14 @@ static void created(cnk_create_topics *op) {
 }
 
 static void create(client_call *call, bool validate_only) {
+    cnk_ensure_topic *op = &call->u.keyed.create;
     call->u.keyed.created = true;
-    call->u.keyed.topic =
-        (cnk_create_topic){.name = {call->topic, strlen(call->topic)}, .partitions = -1, .replication = -1};
-    call->u.keyed.create = (cnk_create_topics){.context = &call->context,
-                                               .timeout_ms = CALL_TIMEOUT_MS,
-                                               .validate_only = validate_only,
-                                               .automatic = true,
-                                               .topics = &call->u.keyed.topic,
-                                               .topic_count = 1,
-                                               .done = created,
-                                               .arg = call};
-    CNK_CALL_STARTED(call, cnk_broker_create_topics(call->shard->broker, &call->u.keyed.create), created,
-                     &call->u.keyed.create);
+    *op = (cnk_ensure_topic){.context = &call->context,
+                             .topic.name = cnk_text_of(call->topic),
+                             .validate_only = validate_only,
+                             .done = created,
+                             .arg = call};
+    CNK_CALL_STARTED(call, cnk_broker_ensure_topic(call->shard->broker, op), created, op);
 }
 
 /* A unique job goes to partition 0, wherever the other jobs of its key are (J25). */

@@ -26,7 +26,7 @@ int cnk_client_keyed_split(client_call *call, uint32_t partitions);
 bool cnk_client_keyed_misfits(client_call *call);
 /* Returns whether `op` has only validated a new topic, and that would refuse all records. The parts of u.keyed.op then
  * have their errors. The shard's thread. */
-bool cnk_client_keyed_refuse(client_call *call, const cnk_create_topics *op);
+bool cnk_client_keyed_refuse(client_call *call, const cnk_ensure_topic *op);
 /* Answers the call with the results of these parts. The first error becomes the event's. The shard's thread. */
 void cnk_client_keyed_answer(client_call *call);
 

@@ -51,8 +51,7 @@ typedef struct client_subscription {
 typedef struct client_member { /* the shard's; `id` and `generation` are written with the mutex */
     enum { MEMBER_OUT, MEMBER_JOINING, MEMBER_IN } state;
     cnk_group_call op, beat, leave; /* joining and syncing; heartbeats; leaving */
-    cnk_create_topics create;       /* of the coordinators' topic */
-    cnk_create_topic topic;
+    cnk_ensure_topic create;        /* of the coordinators' topic */
     bool busy, beating, leaving, creating;
     cnk_arena arena;       /* of what `op` asks */
     cnk_coord_member self; /* the member that `leave` names */
@@ -121,8 +120,7 @@ struct chronik_consumer {
     uint64_t deadline_ns, again_ns; /* of the poll, and of its next attempt; UINT64_MAX: none */
     size_t turn;                    /* the partition to begin with */
     cnk_group_call ask;             /* for committed offsets */
-    cnk_create_topics create;
-    cnk_create_topic topic;
+    cnk_ensure_topic create;
     struct poll_look *looks;
     client_slot **parts; /* of the fetch, or of `ask` */
     client_member member;

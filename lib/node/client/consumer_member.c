@@ -277,11 +277,11 @@ static void joined(cnk_group_call *op) {
     atomic_fetch_sub(&rt->calls_open, 1);
 }
 
-static void topic_made(cnk_create_topics *op) {
+static void topic_made(cnk_ensure_topic *op) {
     chronik_consumer *c = op->arg;
     cnk_runtime *rt = c->rt;
     home(c, &c->member.creating);
-    if (c->member.topic.error)
+    if (op->topic.error)
         refused(c, CHRONIK_ECOORDINATORUNAVAILABLE);
     else if (!c->gone)
         join(c);
@@ -295,19 +295,12 @@ static void make_topic(chronik_consumer *c) {
     m->creating = true;
     cnk_client_consumer_ref(c);
     atomic_fetch_add(&c->rt->calls_open, 1);
-    m->topic = (cnk_create_topic){
-        .name = {CNK_COORD_GROUPS_TOPIC, sizeof CNK_COORD_GROUPS_TOPIC - 1}, .partitions = -1, .replication = -1};
-    m->create = (cnk_create_topics){.context = &c->context,
-                                    .timeout_ms = CALL_TIMEOUT_MS,
-                                    .automatic = true,
-                                    .coordinator = true,
-                                    .topics = &m->topic,
-                                    .topic_count = 1,
-                                    .done = topic_made,
-                                    .arg = c};
-    const int rc = cnk_broker_create_topics(c->shard->broker, &m->create);
-    if (rc < 0) m->topic.error = rc;
-    if (rc != CNK_PENDING) topic_made(&m->create);
+    m->create = (cnk_ensure_topic){.context = &c->context,
+                                   .purpose = CNK_FOR_INTERNAL,
+                                   .topic.name = cnk_text_of(CNK_COORD_GROUPS_TOPIC),
+                                   .done = topic_made,
+                                   .arg = c};
+    if (cnk_broker_ensure_topic(c->shard->broker, &m->create) != CNK_PENDING) topic_made(&m->create);
 }
 
 /* The subscription, in the member's memory; NULL: there is none. */
@@ -546,7 +539,7 @@ void cnk_client_member_cancel(chronik_consumer *c) {
     if (m->leaving && !m->leave_waits) cnk_broker_group_cancel(&m->leave);
     if (m->beating) cnk_broker_group_cancel(&m->beat);
     if (m->busy) cnk_broker_group_cancel(&m->op);
-    if (m->creating) cnk_broker_create_topics_cancel(&m->create);
+    if (m->creating) cnk_broker_ensure_topic_cancel(&m->create);
 }
 
 void cnk_client_member_end(chronik_consumer *c) {

@@ -125,11 +125,11 @@ static bool lookup_end(client_call *call, int error) {
 
 /* ---- topics -------------------------------------------------------------------------------------------------------- */
 
-static void created(cnk_create_topics *op) {
+static void created(cnk_ensure_topic *op) {
     client_call *call = op->arg;
-    const cnk_create_topic *t = &call->consumer->topic;
-    const bool told = !op->coordinator || lookup_end(call, t->error ? CHRONIK_ECOORDINATORUNAVAILABLE : 0);
-    if (!t->error && !op->coordinator) cnk_client_warn_of_made_topic(call->rt, "consumer", t->name);
+    const cnk_create_topic *t = &op->topic;
+    const bool told = op->purpose == CNK_FOR_USER || lookup_end(call, t->error ? CHRONIK_ECOORDINATORUNAVAILABLE : 0);
+    if (!t->error && op->purpose == CNK_FOR_USER) cnk_client_warn_of_made_topic(call->rt, "consumer", t->name);
     if (t->error && !call->canceled && !told)
         again(call);
     else if (t->error && !call->canceled)
@@ -138,21 +138,12 @@ static void created(cnk_create_topics *op) {
         cnk_client_poll_go_on(call);
 }
 
-static void create(client_call *call, const char *topic, bool coordinator) {
+static void create(client_call *call, const char *topic, cnk_topic_purpose purpose) {
     chronik_consumer *c = call->consumer;
     c->stage = POLL_CREATES;
-    c->topic = (cnk_create_topic){.name = {topic, strlen(topic)}, .partitions = -1, .replication = -1};
-    c->create = (cnk_create_topics){.context = &call->context,
-                                    .timeout_ms = CALL_TIMEOUT_MS,
-                                    .automatic = true,
-                                    .coordinator = coordinator,
-                                    .topics = &c->topic,
-                                    .topic_count = 1,
-                                    .done = created,
-                                    .arg = call};
-    const int rc = cnk_broker_create_topics(c->shard->broker, &c->create);
-    if (rc < 0) c->topic.error = rc;
-    if (rc != CNK_PENDING) created(&c->create);
+    c->create = (cnk_ensure_topic){
+        .context = &call->context, .purpose = purpose, .topic.name = cnk_text_of(topic), .done = created, .arg = call};
+    if (cnk_broker_ensure_topic(c->shard->broker, &c->create) != CNK_PENDING) created(&c->create);
 }
 
 /* Notes which partitions are older than the subscription. A number waits for its topic. With the mutex. */
@@ -204,7 +195,7 @@ static bool ensure_topics(client_call *call) {
     know_topics(c, &view);
     pthread_mutex_unlock(&c->mutex);
     if (missing)
-        create(call, missing, false);
+        create(call, missing, CNK_FOR_USER);
     else if (!memory)
         finish(call, CHRONIK_ENOMEM, NULL);
     return !missing && memory;
@@ -244,7 +235,7 @@ static bool ask_group(client_call *call) {
     if (none && (cnk_client_consumer_in_cluster(c) || !c->groups_tried)) {
         c->groups_tried = true;
         c->lookup.asked_ns = cnk_client_consumer_now(c);
-        create(call, CNK_COORD_GROUPS_TOPIC, true);
+        create(call, CNK_COORD_GROUPS_TOPIC, CNK_FOR_INTERNAL);
         return false;
     }
     pthread_mutex_lock(&c->mutex);
@@ -569,7 +560,7 @@ void cnk_client_poll_cancel(client_call *call) {
     chronik_consumer *c = call->consumer;
     switch (c->stage) {
     case POLL_PARKED: cnk_client_poll_go_on(call); break;
-    case POLL_CREATES: cnk_broker_create_topics_cancel(&c->create); break;
+    case POLL_CREATES: cnk_broker_ensure_topic_cancel(&c->create); break;
     case POLL_ASKS: cnk_broker_group_cancel(&c->ask); break;
     case POLL_FETCHES: cnk_broker_fetch_cancel(&call->u.fetch.op); break;
     case POLL_LISTS: cnk_broker_list_offsets_cancel(&call->u.fetch.list); break;

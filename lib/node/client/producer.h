@@ -53,8 +53,7 @@ struct chronik_producer {
         int error;          /* of the whole round */
         cnk_produce op;
     } sends;
-    cnk_create_topics create;
-    cnk_create_topic topic;
+    cnk_ensure_topic create;
     cnk_txn_call txn;
     cnk_group_call offsets;
     cnk_coord_topic position_topic;

@@ -125,30 +125,28 @@ void cnk_client_producer_await(chronik_producer *p, int rc, int *error, producer
     if (p->queue.stopping || !timer_set(p, at_ns, cancel_operation)) cancel_operation(p);
 }
 
-static void on_created(cnk_create_topics *op) { cnk_client_producer_resume(op->arg); }
-static void cancel_create(chronik_producer *p) { cnk_broker_create_topics_cancel(&p->create); }
+static void on_created(cnk_ensure_topic *op) { cnk_client_producer_resume(op->arg); }
+static void cancel_create(chronik_producer *p) { cnk_broker_ensure_topic_cancel(&p->create); }
 
-static void create(chronik_producer *p, const char *topic, bool coordinator, bool validate_only, producer_step *next) {
-    p->topic = (cnk_create_topic){.name = cnk_text_of(topic), .partitions = -1, .replication = -1};
-    p->create = (cnk_create_topics){.context = &cnk_client_producer_call(p)->context,
-                                    .timeout_ms = CALL_TIMEOUT_MS,
-                                    .validate_only = validate_only,
-                                    .automatic = true,
-                                    .coordinator = coordinator,
-                                    .topics = &p->topic,
-                                    .topic_count = 1,
-                                    .done = on_created,
-                                    .arg = p};
-    const int rc = cnk_broker_create_topics(p->shard->broker, &p->create);
-    cnk_client_producer_await(p, rc, &p->topic.error, cancel_create, next);
+static void create(chronik_producer *p, const char *topic, cnk_topic_purpose purpose, bool validate_only,
+                   producer_step *next) {
+    p->create = (cnk_ensure_topic){.context = &cnk_client_producer_call(p)->context,
+                                   .purpose = purpose,
+                                   .topic.name = cnk_text_of(topic),
+                                   .validate_only = validate_only,
+                                   .done = on_created,
+                                   .arg = p};
+    const int rc = cnk_broker_ensure_topic(p->shard->broker, &p->create);
+    cnk_client_producer_await(p, rc, &p->create.topic.error, cancel_create, next);
 }
 
-void cnk_client_producer_create(chronik_producer *p, const char *topic, bool coordinator, producer_step *next) {
-    create(p, topic, coordinator, false, next);
+void cnk_client_producer_create(chronik_producer *p, const char *topic, cnk_topic_purpose purpose,
+                                producer_step *next) {
+    create(p, topic, purpose, false, next);
 }
 
 void cnk_client_producer_validate(chronik_producer *p, const char *topic, producer_step *next) {
-    create(p, topic, false, true, next);
+    create(p, topic, CNK_FOR_USER, true, next);
 }
 
 /* Each operation of a producer is idempotent, so an open outcome is retriable too. */

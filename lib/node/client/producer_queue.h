@@ -22,8 +22,8 @@ client_call *cnk_client_producer_pop(chronik_producer *p);
 /* An operation's start has returned `rc`; a failure goes to *error. Its `done` must call cnk_client_producer_resume. */
 void cnk_client_producer_await(chronik_producer *p, int rc, int *error, producer_step *cancel, producer_step *next);
 void cnk_client_producer_resume(chronik_producer *p);
-/* Makes a topic and awaits that. `next` finds the result in p->topic. */
-void cnk_client_producer_create(chronik_producer *p, const char *topic, bool coordinator, producer_step *next);
+/* Makes a topic and awaits that. `next` finds the result in p->create. */
+void cnk_client_producer_create(chronik_producer *p, const char *topic, cnk_topic_purpose purpose, producer_step *next);
 /* Does the same, but only validates the creation. */
 void cnk_client_producer_validate(chronik_producer *p, const char *topic, producer_step *next);
 

@@ -232,26 +232,26 @@ static int gather(chronik_producer *p) {
 }
 
 static void created(chronik_producer *p) {
-    const int error = p->topic.error ? p->topic.error : CHRONIK_ELEADERUNAVAILABLE;
+    const int error = p->create.topic.error ? p->create.topic.error : CHRONIK_ELEADERUNAVAILABLE;
     if (topic_of(cnk_client_producer_call(p))) {
         cnk_client_producer_send(p);
     } else if (!cnk_client_producer_retry(p, error, cnk_client_producer_send)) {
         p->sends.calls = 1;
-        end_round(p, error, p->topic.error_text);
+        end_round(p, error, p->create.topic.error_text);
     }
 }
 
 static void validated(chronik_producer *p) {
     client_call *call = cnk_client_producer_call(p);
 
-    if (p->topic.error) {
+    if (p->create.topic.error) {
         created(p);
     } else if (cnk_client_keyed_refuse(call, &p->create)) {
         cnk_produce_part *first = call->u.keyed.op.parts;
         cnk_client_producer_fail(p, "A send", first->error, cnk_client_produce_why(call, first));
         cnk_client_keyed_answer(cnk_client_producer_pop(p));
     } else {
-        cnk_client_producer_create(p, call->topic, false, created);
+        cnk_client_producer_create(p, call->topic, CNK_FOR_USER, created);
     }
 }
 
@@ -265,7 +265,7 @@ void cnk_client_producer_send(chronik_producer *p) {
         if (cnk_client_keyed_misfits(call))
             cnk_client_producer_validate(p, call->topic, validated);
         else
-            cnk_client_producer_create(p, call->topic, false, created);
+            cnk_client_producer_create(p, call->topic, CNK_FOR_USER, created);
         return;
     }
     cnk_client_producer_move(p, PRODUCER_OPEN);

@@ -155,7 +155,8 @@ static void initialised(chronik_producer *p) {
 
 /* A new coordinator needs a moment, too. */
 static void created(chronik_producer *p) {
-    retry_or_give_up(p, p->topic.error ? p->topic.error : CHRONIK_ECOORDINATORLOADING, -1, cnk_client_producer_start);
+    const int error = p->create.topic.error;
+    retry_or_give_up(p, error ? error : CHRONIK_ECOORDINATORLOADING, -1, cnk_client_producer_start);
 }
 
 void cnk_client_producer_start(chronik_producer *p) {
@@ -165,9 +166,9 @@ void cnk_client_producer_start(chronik_producer *p) {
     p->producer_id = p->epoch = -1;
     cnk_broker_txn_expected(shard);
     if (cnk_broker_txn_partitions(shard) == 0)
-        cnk_client_producer_create(p, CNK_COORD_TXN_TOPIC, true, created);
+        cnk_client_producer_create(p, CNK_COORD_TXN_TOPIC, CNK_FOR_INTERNAL, created);
     else if (cnk_broker_group_partitions(shard) == 0)
-        cnk_client_producer_create(p, CNK_COORD_GROUPS_TOPIC, true, created);
+        cnk_client_producer_create(p, CNK_COORD_GROUPS_TOPIC, CNK_FOR_INTERNAL, created);
     else
         ask_txn(p, CNK_TXN_INIT, initialised);
 }

@@ -84,8 +84,7 @@ typedef struct worker_member {
     uint8_t changes[WORKER_OPTIONS_MAX + WORKER_DEFAULTS]; /* of the worker's options */
     cnk_topic_setting retention;                           /* of `altered` */
     char retention_ms[sizeof "-9223372036854775808"];
-    cnk_create_topics create;
-    cnk_create_topic created;
+    cnk_ensure_topic create;
     cnk_letter_topic letter_options; /* of `created` */
 } worker_member;
 

@@ -226,15 +226,13 @@ static void raise_retention(client_worker *w, const char *letters) {
 
 /* ---- topics ----------------------------------------------------------------------------------------------------- */
 
-typedef enum topic_use { FOR_JOBS, FOR_GROUPS, FOR_LETTERS } topic_use;
-
-static void created(cnk_create_topics *op) {
+static void created(cnk_ensure_topic *op) {
     const client_worker *w = op->arg;
-    if (w->takes.user && !op->coordinator && op->topics->error == 0)
-        cnk_shard_audit_change(&w->context, "take", "topic", op->topics->name, cnk_text_of("created"));
-    if (!w->takes.user && op->automatic && !op->coordinator && op->topics->error == 0)
-        cnk_client_warn_of_made_topic(w->shard->rt, "worker", op->topics->name);
-    step_ended(op->arg, op->topics->error, cnk_text_of(op->topics->error_text), op->topics->name);
+    if (w->takes.user && op->purpose != CNK_FOR_INTERNAL && op->topic.error == 0)
+        cnk_shard_audit_change(&w->context, "take", "topic", op->topic.name, cnk_text_of("created"));
+    if (!w->takes.user && op->purpose == CNK_FOR_USER && op->topic.error == 0)
+        cnk_client_warn_of_made_topic(w->shard->rt, "worker", op->topic.name);
+    step_ended(op->arg, op->topic.error, cnk_text_of(op->topic.error_text), op->topic.name);
 }
 
 /* Returns the largest max.message.bytes of the worker's topics. */
@@ -250,30 +248,20 @@ static uint32_t job_bytes_max(client_worker *w) {
     return most;
 }
 
-static void create(client_worker *w, const char *name, topic_use use) {
+static void create(client_worker *w, const char *name, cnk_topic_purpose purpose) {
     worker_member *m = &w->member;
     CNK_ASSERT(m->step == STEP_NONE);
-    if (use != FOR_GROUPS && !may_create(w, name)) return;
+    if (purpose != CNK_FOR_INTERNAL && !may_create(w, name)) return;
     m->step = STEP_CREATES;
-    m->made_letters |= use == FOR_LETTERS;
-    const size_t count =
-        use == FOR_LETTERS ? cnk_delivery_letter_topic(w->shard->broker, job_bytes_max(w), &m->letter_options) : 0;
-    m->created = (cnk_create_topic){.name = cnk_text_of(name),
-                                    .partitions = -1,
-                                    .replication = -1,
-                                    .settings = m->letter_options.settings,
-                                    .setting_count = count};
-    m->create = (cnk_create_topics){.context = &w->context,
-                                    .timeout_ms = CALL_TIMEOUT_MS,
-                                    .automatic = use != FOR_LETTERS,
-                                    .coordinator = use == FOR_GROUPS,
-                                    .topics = &m->created,
-                                    .topic_count = 1,
-                                    .done = created,
-                                    .arg = w};
-    const int rc = cnk_broker_create_topics(w->shard->broker, &m->create);
-    if (rc < 0) m->created.error = rc;
-    if (rc != CNK_PENDING) created(&m->create);
+    m->create = (cnk_ensure_topic){
+        .context = &w->context, .purpose = purpose, .topic.name = cnk_text_of(name), .done = created, .arg = w};
+    if (purpose == CNK_FOR_LETTERS) {
+        m->made_letters = true;
+        m->create.topic.settings = m->letter_options.settings;
+        m->create.topic.setting_count =
+            cnk_delivery_letter_topic(w->shard->broker, job_bytes_max(w), &m->letter_options);
+    }
+    if (cnk_broker_ensure_topic(w->shard->broker, &m->create) != CNK_PENDING) created(&m->create);
 }
 
 /* False: all is ready for the join. */
@@ -286,13 +274,13 @@ static bool set_up(client_worker *w, const char *missing) {
     if (!w->member.configured && !creates_first)
         configure(w);
     else if (missing)
-        create(w, missing, FOR_JOBS);
+        create(w, missing, CNK_FOR_USER);
     else if (lacks_letter_topic(w))
-        create(w, letters, FOR_LETTERS);
+        create(w, letters, CNK_FOR_LETTERS);
     else if (letters && w->member.made_letters)
         raise_retention(w, letters);
     else if (cnk_broker_group_partitions(w->shard->broker) == 0)
-        create(w, CNK_COORD_GROUPS_TOPIC, FOR_GROUPS);
+        create(w, CNK_COORD_GROUPS_TOPIC, CNK_FOR_INTERNAL);
     else
         return false;
     return true;
@@ -383,5 +371,5 @@ void cnk_client_worker_member_cancel(client_worker *w) {
     worker_member *m = &w->member;
     if (w->canceled && m->step == STEP_BEATS) cnk_broker_group_cancel(&m->beat);
     if (!w->canceled && m->step == STEP_CONFIGURES) cnk_broker_alter_configs_cancel(&m->alter);
-    if (!w->canceled && m->step == STEP_CREATES) cnk_broker_create_topics_cancel(&m->create);
+    if (!w->canceled && m->step == STEP_CREATES) cnk_broker_ensure_topic_cancel(&m->create);
 }

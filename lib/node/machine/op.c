@@ -106,14 +106,9 @@ void cnk_machine_op_trim(machine_op *op, int32_t partition, int64_t offset, mach
 
 void cnk_machine_op_create(machine_op *op, const cnk_create_topic *topic, machine_then *then) {
     begin(op, &op->machine->busy, then);
-    op->part.create = *topic;
-    op->u.create = (cnk_create_topics){.context = &op->context,
-                                       .timeout_ms = left_ms(op),
-                                       .automatic = true,
-                                       .coordinator = true,
-                                       .topics = &op->part.create,
-                                       .topic_count = 1};
-    cnk_service_create_topics(&op->task, &op->u.create, on_ended);
+    op->part.create = (cnk_ensure_topic){
+        .context = &op->context, .purpose = CNK_FOR_INTERNAL, .topic = *topic, .timeout_ms = left_ms(op)};
+    cnk_service_ensure_topic(&op->task, &op->part.create, on_ended);
 }
 
 void cnk_machine_op_reassign(machine_op *op, const cnk_meta_list *nodes, machine_then *then) {

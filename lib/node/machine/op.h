@@ -24,7 +24,7 @@ struct machine_op {
         cnk_service_scan fetch;
         cnk_list_offsets_part bounds;
         cnk_delete_records_part trim;
-        cnk_create_topic create;
+        cnk_ensure_topic create;
         cnk_reassign_part reassign[CNK_MACHINE_PARTITIONS];
     } part;
     /* op.c's */
@@ -36,7 +36,6 @@ struct machine_op {
         cnk_produce produce;
         cnk_list_offsets bounds;
         cnk_delete_records trim;
-        cnk_create_topics create;
         cnk_reassign reassign;
     } u;
 };

@@ -38,10 +38,10 @@ static bool is_final(int error) {
 
 static void on_created(machine_op *op) {
     chronik_machine *m = op->machine;
-    m->topic_id = op->part.create.topic_id;
+    m->topic_id = op->part.create.topic.topic_id;
     const cnk_meta_topic *topic = op->error == 0 ? cnk_machine_topic(m) : NULL;
     if (is_final(op->error))
-        cnk_machine_fail(m, op->error, op->part.create.error_text);
+        cnk_machine_fail(m, op->error, op->part.create.topic.error_text);
     else if (topic == NULL)
         cnk_machine_op_pause(op, cnk_machine_open);
     else if (!cnk_meta_is_machine(topic))

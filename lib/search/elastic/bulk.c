@@ -59,10 +59,9 @@ typedef struct bulk {
     size_t first, end; /* in `storing` */
     bool create_asked;
     int64_t waited_ms;
-    cnk_create_topic topic;
     cnk_topic_setting settings[3];
     char mappings[sizeof CNK_META_SHARDS_MEMBER + 16];
-    cnk_create_topics create;
+    cnk_ensure_topic create;
     cnk_api_append append;
 } bulk;
 
@@ -280,20 +279,18 @@ static void create(bulk *b) {
     b->settings[1] = (cnk_topic_setting){cnk_text_of("cleanup.policy"), cnk_text_of("compact")};
     b->settings[2] = (cnk_topic_setting){cnk_text_of(CNK_TOPIC_MAPPINGS), cnk_text_of(b->mappings)};
     b->create_asked = true;
-    b->topic = (cnk_create_topic){.name = cnk_text_of(index_of(b)),
-                                  .partitions = b->of_documents ? shards : -1,
-                                  .replication = -1,
-                                  .settings = b->settings,
-                                  .setting_count = !b->of_documents ? 0 : sizeof b->settings / sizeof b->settings[0]};
     cnk_api_sign(&b->call);
-    b->create = (cnk_create_topics){.context = cnk_api_context(&b->call, CNK_API_APPEND_MS),
-                                    .timeout_ms = CNK_API_APPEND_MS,
-                                    .index = b->of_documents,
-                                    .automatic = !b->of_documents,
-                                    .topics = &b->topic,
-                                    .topic_count = 1};
+    b->create = (cnk_ensure_topic){.context = cnk_api_context(&b->call, CNK_API_APPEND_MS),
+                                   .topic.name = cnk_text_of(index_of(b)),
+                                   .timeout_ms = CNK_API_APPEND_MS};
+    if (b->of_documents) {
+        b->create.purpose = CNK_FOR_INDEX;
+        b->create.topic.partitions = shards;
+        b->create.topic.settings = b->settings;
+        b->create.topic.setting_count = sizeof b->settings / sizeof b->settings[0];
+    }
     if (b->call.waiter) cnk_http_wait(b->call.waiter, 2 * (int64_t)CNK_API_APPEND_MS);
-    cnk_service_create_topics(&b->call.task, &b->create, on_created);
+    cnk_service_ensure_topic(&b->call.task, &b->create, on_created);
 }
 
 static bool may_create(const bulk *b) {

@@ -244,11 +244,10 @@ static int write_checkpoint(view_task *t) {
 }
 
 static void commit(view_task *t) {
-    const cnk_create_topic groups = {.name = cnk_text_of(CNK_COORD_GROUPS_TOPIC), .partitions = -1, .replication = -1};
     if (t->err.code != 0)
         finish(t->progress, t->err.code);
     else if (cnk_broker_group_partitions(t->shard) == 0)
-        cnk_view_task_create(t, NULL, &groups, commit);
+        cnk_view_task_ensure_groups(t, commit);
     else if (t->progress->has_old_offsets)
         ask_group(t->progress, CNK_GROUP_DELETE, on_cleared);
     else

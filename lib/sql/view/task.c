@@ -175,14 +175,17 @@ void cnk_view_task_produce(view_task *t, const cnk_uuid *topic, const cnk_writer
     cnk_service_produce(prepare(t, next), &t->op.produce, take_step);
 }
 
+void cnk_view_task_ensure_groups(view_task *t, view_step *next) {
+    t->op.ensure = (cnk_ensure_topic){.purpose = CNK_FOR_INTERNAL,
+                                      .topic.name = cnk_text_of(CNK_COORD_GROUPS_TOPIC),
+                                      .timeout_ms = VIEW_CALL_TIMEOUT_MS};
+    cnk_service_ensure_topic(prepare(t, next), &t->op.ensure, take_step);
+}
+
 void cnk_view_task_create(view_task *t, const cnk_context *context, const cnk_create_topic *topic, view_step *next) {
     t->part.create = *topic;
-    t->op.create = (cnk_create_topics){.context = context,
-                                       .timeout_ms = VIEW_CALL_TIMEOUT_MS,
-                                       .automatic = !context,
-                                       .coordinator = !context,
-                                       .topics = &t->part.create,
-                                       .topic_count = 1};
+    t->op.create = (cnk_create_topics){
+        .context = context, .timeout_ms = VIEW_CALL_TIMEOUT_MS, .topics = &t->part.create, .topic_count = 1};
     cnk_service_create_topics(prepare(t, next), &t->op.create, take_step);
 }
 

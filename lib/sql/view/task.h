@@ -34,6 +34,7 @@ struct view_task {
     union {
         cnk_produce produce;
         cnk_create_topics create;
+        cnk_ensure_topic ensure;
         cnk_delete_topics drop;
         cnk_alter_configs alter;
     } op;
@@ -71,7 +72,8 @@ void cnk_view_task_release(view_task *task);
 /* Compares and appends, on this node only (V6). */
 void cnk_view_task_produce(view_task *task, const cnk_uuid *topic, const cnk_writer *batch, int64_t end_offset,
                            view_step *next);
-/* `context` NULL: it is a coordinator's topic. */
+/* Creates the topic of the groups' coordinators, unless it exists. */
+void cnk_view_task_ensure_groups(view_task *task, view_step *next);
 void cnk_view_task_create(view_task *task, const cnk_context *context, const cnk_create_topic *topic, view_step *next);
 void cnk_view_task_drop(view_task *task, const cnk_context *context, const cnk_uuid *topic, view_step *next);
 /* Sets options of the view's topic, and deletes those whose value is NULL. Copies all. */
