@@ -129,7 +129,8 @@ static void created(cnk_ensure_topic *op) {
     client_call *call = op->arg;
     const cnk_create_topic *t = &op->topic;
     const bool told = op->purpose == CNK_FOR_USER || lookup_end(call, t->error ? CHRONIK_ECOORDINATORUNAVAILABLE : 0);
-    if (!t->error && op->purpose == CNK_FOR_USER) cnk_client_warn_of_made_topic(call->rt, "consumer", t->name);
+    if (!t->error && t->partitions_made > 0 && op->purpose == CNK_FOR_USER)
+        cnk_client_warn_of_made_topic(call->rt, "consumer", t->name);
     if (t->error && !call->canceled && !told)
         again(call);
     else if (t->error && !call->canceled)

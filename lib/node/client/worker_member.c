@@ -228,9 +228,10 @@ static void raise_retention(client_worker *w, const char *letters) {
 
 static void created(cnk_ensure_topic *op) {
     const client_worker *w = op->arg;
-    if (w->takes.user && op->purpose != CNK_FOR_INTERNAL && op->topic.error == 0)
+    const bool is_new = op->topic.error == 0 && op->topic.partitions_made > 0;
+    if (w->takes.user && op->purpose != CNK_FOR_INTERNAL && is_new)
         cnk_shard_audit_change(&w->context, "take", "topic", op->topic.name, cnk_text_of("created"));
-    if (!w->takes.user && op->purpose == CNK_FOR_USER && op->topic.error == 0)
+    if (!w->takes.user && op->purpose == CNK_FOR_USER && is_new)
         cnk_client_warn_of_made_topic(w->shard->rt, "worker", op->topic.name);
     step_ended(op->arg, op->topic.error, cnk_text_of(op->topic.error_text), op->topic.name);
 }
