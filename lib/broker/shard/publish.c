@@ -72,6 +72,7 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
 static void on_truncated(void *arg, cnk_replica *replica, uint64_t last_index_kept);
 static int on_received(void *arg, cnk_replica *replica, uint64_t index, const uint8_t *command, size_t len);
 static void on_taken_back(void *arg, cnk_replica *replica, uint64_t last_index_kept);
+static int on_committing(void *arg, uint64_t commit_index);
 static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint32_t term);
 static bool is_founding_due(const cnk_publisher *pub);
 static void propose_founding(cnk_publisher *pub);
@@ -93,7 +94,8 @@ static const cnk_replica_events meta_events = {.committed = on_committed,
                                                .snapshot = on_snapshot,
                                                .restore = on_restore,
                                                .received = on_received,
-                                               .taken_back = on_taken_back};
+                                               .taken_back = on_taken_back,
+                                               .committing = on_committing};
 
 static int64_t wall_ms(void *arg) { return cnk_shard_wall_ms(&((const cnk_publisher *)arg)->broker->shards[0]); }
 
@@ -373,6 +375,10 @@ static int on_received(void *arg, cnk_replica *replica, uint64_t index, const ui
 static void on_taken_back(void *arg, cnk_replica *replica, uint64_t last_index_kept) {
     (void)replica;
     cnk_meta_truncated(((cnk_publisher *)arg)->meta, last_index_kept);
+}
+
+static int on_committing(void *arg, uint64_t commit_index) {
+    return cnk_meta_committing(((cnk_publisher *)arg)->meta, commit_index);
 }
 
 /* What others wait for under such an index is not what will stand there. */

@@ -141,8 +141,8 @@ int cnk_meta_image_empty(cnk_meta_image **ret_image) {
     return 0;
 }
 
-int cnk_meta_image_copy(const cnk_meta_image *from, size_t extra_topics, cnk_meta_image **ret_image) {
-    size_t room = from->held_count + extra_topics;
+int cnk_meta_image_copy(const cnk_meta_image *from, cnk_meta_image **ret_image) {
+    const size_t room = from->held_count;
     cnk_meta_image *image = cnk_malloc(sizeof *image);
     if (image == NULL) return CHRONIK_ENOMEM;
     const size_t refs_end = offsetof(cnk_meta_image, version); /* other shards change `refs` meanwhile */
@@ -185,6 +185,16 @@ int cnk_meta_image_copy(const cnk_meta_image *from, size_t extra_topics, cnk_met
     if (image->acls) atomic_fetch_add_explicit(&image->acls->refs, 1, memory_order_relaxed);
     if (image->quotas) atomic_fetch_add_explicit(&image->quotas->refs, 1, memory_order_relaxed);
     *ret_image = image;
+    return 0;
+}
+
+int cnk_meta_image_reserve(cnk_meta_image *image, size_t extra_topics) {
+    cnk_meta_topic ***const arrays[] = {&image->by_name, &image->by_id, &image->by_stream};
+    for (size_t i = 0; extra_topics > 0 && i < sizeof arrays / sizeof arrays[0]; i++) {
+        cnk_meta_topic **more = cnk_realloc(*arrays[i], (image->held_count + extra_topics) * sizeof(cnk_meta_topic *));
+        if (more == NULL) return CHRONIK_ENOMEM;
+        *arrays[i] = more;
+    }
     return 0;
 }
 
@@ -383,7 +393,7 @@ int cnk_meta_topic_clone(const cnk_meta_topic *from, int32_t added, size_t confi
     t->growth = from->growth;
     const cnk_meta_deletion *d = from->deleted;
     if (d) t->deleted = cnk_meta_deletion_new(d->deleted_ms, d->until_ms, cnk_text_of(d->user));
-    if ((d && t->deleted == NULL) || cnk_meta_moves_copy(from, 0, t) != 0) {
+    if ((d && t->deleted == NULL) || cnk_meta_moves_copy(from, t) != 0) {
         cnk_meta_topic_unref(t);
         return CHRONIK_ENOMEM;
     }
@@ -404,6 +414,23 @@ int cnk_meta_topic_clone(const cnk_meta_topic *from, int32_t added, size_t confi
         }
     }
     *ret_topic = t;
+    return 0;
+}
+
+int cnk_meta_image_edit(cnk_meta_image *image, const cnk_uuid *id, cnk_meta_topic **ret_topic) {
+    bool found;
+    const size_t at = id_position(image, id, &found);
+    CNK_ASSERT(found);
+
+    if (atomic_load_explicit(&image->by_id[at]->refs, memory_order_acquire) > 1) {
+        cnk_meta_topic *clone = NULL;
+        int rc = cnk_meta_topic_clone(image->by_id[at], 0, SIZE_MAX, &clone);
+        if (rc != 0) return rc;
+        rc = cnk_meta_image_replace(image, clone);
+        CNK_ASSERT(rc == 0);
+    }
+
+    *ret_topic = image->by_id[at];
     return 0;
 }
 

@@ -46,7 +46,10 @@ enum {
 
 /* image.c */
 int cnk_meta_image_empty(cnk_meta_image **ret_image);
-int cnk_meta_image_copy(const cnk_meta_image *from, size_t extra_topics, cnk_meta_image **ret_image);
+int cnk_meta_image_copy(const cnk_meta_image *from, cnk_meta_image **ret_image);
+int cnk_meta_image_reserve(cnk_meta_image *image, size_t extra_topics); /* makes room for them; ENOMEM */
+/* Returns a topic of an unpublished image, to be changed in place. It is cloned first if another image has it. ENOMEM. */
+int cnk_meta_image_edit(cnk_meta_image *image, const cnk_uuid *id, cnk_meta_topic **ret_topic);
 int cnk_meta_image_add(cnk_meta_image *image, cnk_meta_topic *topic); /* takes the reference; EEXIST; room was made */
 int cnk_meta_image_remove(cnk_meta_image *image, const cnk_uuid *id); /* ENOTFOUND */
 /* Takes the reference, unless it fails. A topic that becomes deleted, or visible again, changes between by_name and
@@ -89,9 +92,8 @@ void cnk_meta_moves_write(const cnk_meta_topic *topic, cnk_writer *w);
 bool cnk_meta_topic_is_pinned(const cnk_meta_topic *topic);
 /* Writes the body of a TARGET that pins all partitions of the topic, and changes nothing else. */
 void cnk_meta_pins_write(const cnk_meta_topic *topic, cnk_writer *w);
-/* With room for so many more. ENOMEM. */
-int cnk_meta_moves_copy(const cnk_meta_topic *from, size_t added, cnk_meta_topic *to);
-int cnk_meta_target_apply(cnk_meta_topic *topic, const cnk_meta_topic *old, uint32_t count, cnk_reader *body);
+int cnk_meta_moves_copy(const cnk_meta_topic *from, cnk_meta_topic *to); /* ENOMEM */
+int cnk_meta_target_apply(cnk_meta_topic *topic, uint32_t count, cnk_reader *body);
 /* remains.c */
 void cnk_meta_remains_unref(cnk_meta_remains *remains); /* NULL-safe */
 int cnk_meta_remains_add(cnk_meta_image *image, const cnk_uuid *id, int64_t deleted_ms, const char *name,

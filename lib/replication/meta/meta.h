@@ -298,6 +298,7 @@ typedef struct cnk_meta_topic {
     cnk_meta_growth growth;
     struct cnk_holds *holds;     /* rules.h; NULL: none */
     cnk_topic_settings settings; /* resolved: topic, then broker default, then Kafka's */
+    size_t move_capacity;
 } cnk_meta_topic;
 
 typedef struct cnk_meta_broker { /* options set while brokers run; immutable */
@@ -630,7 +631,7 @@ typedef struct cnk_meta cnk_meta;
 typedef struct cnk_meta_options {
     /* The broker option that stands for a topic option's default; NULL: not set by the user. Borrowed for ever. */
     const char *(*broker_value)(void *arg, const char *broker_name);
-    /* A command has been committed; `image` is the new one, borrowed. Not called at recovery. */
+    /* Commands have been committed; `image` is the new one, borrowed. Not called at recovery. */
     void (*published)(void *arg, cnk_meta_image *image);
     void *arg;
     int32_t node_id;                   /* whose options topics go by */
@@ -649,6 +650,8 @@ int cnk_meta_apply(void *meta, cnk_replica *replica, uint64_t index, const uint8
 int cnk_meta_snapshot(void *meta, cnk_writer *out);
 int cnk_meta_restore(void *meta, const uint8_t *state, size_t len, uint64_t applied_index);
 int cnk_meta_received(void *meta, cnk_replica *replica, uint64_t index, const uint8_t *command, size_t len);
+/* Makes the image for a commit up to the index. Call it before the commit's commands are applied. Returns 0 or ENOMEM. */
+int cnk_meta_committing(cnk_meta *meta, uint64_t commit_index);
 void cnk_meta_truncated(cnk_meta *meta, uint64_t last_index_kept);
 /* Commands are taken from now on, or refused with ENOTCONTROLLER. At first they are taken. */
 void cnk_meta_lead(cnk_meta *meta, bool leads);

@@ -862,15 +862,8 @@ static int apply_target(cnk_meta_image *image, cnk_reader *body) {
     uint32_t count = cnk_read_le32(body);
     const cnk_meta_topic *old = cnk_meta_topic_any_by_id(image, &id);
     if (body->error != 0 || old == NULL || count > cnk_reader_left(body) / PARTITION_BYTES_MIN) return CHRONIK_ECORRUPT;
-    int rc = cnk_meta_topic_clone(old, 0, SIZE_MAX, &topic);
-    if (rc == 0) rc = cnk_meta_target_apply(topic, old, count, body);
-    if (rc != 0) {
-        cnk_meta_topic_unref(topic);
-        return rc;
-    }
-    rc = cnk_meta_image_replace(image, topic);
-    CNK_ASSERT(rc == 0);
-    return 0;
+    const int rc = cnk_meta_image_edit(image, &id, &topic);
+    return rc != 0 ? rc : cnk_meta_target_apply(topic, count, body);
 }
 
 static int apply_maker(cnk_meta_image *image, cnk_reader *body) {
@@ -934,7 +927,7 @@ static int apply_broker_configs(cnk_meta_image *image, const cnk_meta_options *o
     cnk_meta_image *before = NULL;
     int rc = cnk_meta_broker_new(node, count, &broker);
     if (rc == 0) rc = read_configs(body, broker->configs, count);
-    if (rc == 0 && kind != RECORD_DEFAULTS && options->wall_ms) rc = cnk_meta_image_copy(image, 0, &before);
+    if (rc == 0 && kind != RECORD_DEFAULTS && options->wall_ms) rc = cnk_meta_image_copy(image, &before);
     if (rc == 0) rc = cnk_meta_image_broker_set(image, broker);
     if (rc != 0) cnk_meta_broker_unref(broker);
 

@@ -277,7 +277,7 @@ int cnk_meta_rules_apply(cnk_meta_image *image, const cnk_meta_options *options,
         return rules_set(image, &now);
 
     cnk_meta_image *old_image = NULL;
-    int rc = cnk_meta_image_copy(image, 0, &old_image);
+    int rc = cnk_meta_image_copy(image, &old_image);
     if (rc == 0) rc = rules_set(image, &now);
     if (rc == 0) rc = hold_everything(old_image, image, (rule_event){options, CNK_HOLD_NONE, at_ms, flags & HOLDS_ALL});
     cnk_meta_image_unref(old_image);

@@ -155,13 +155,11 @@ void cnk_meta_pins_write(const cnk_meta_topic *topic, cnk_writer *w) {
     }
 }
 
-int cnk_meta_moves_copy(const cnk_meta_topic *from, size_t added, cnk_meta_topic *to) {
-    const size_t count = from->move_count + added;
-    if (count == 0) return 0;
-    to->moves = cnk_calloc(count, sizeof *to->moves);
+int cnk_meta_moves_copy(const cnk_meta_topic *from, cnk_meta_topic *to) {
+    if (from->move_count == 0) return 0;
+    to->moves = cnk_memdup(from->moves, from->move_count * sizeof *to->moves);
     if (to->moves == NULL) return CHRONIK_ENOMEM;
-    if (from->move_count > 0) memcpy(to->moves, from->moves, from->move_count * sizeof *to->moves);
-    to->move_count = from->move_count;
+    to->move_count = to->move_capacity = from->move_count;
     return 0;
 }
 
@@ -185,6 +183,8 @@ static int read_target(cnk_meta_topic *topic, cnk_reader *body, cnk_reader *flag
     memcpy(p->replicas, replicas.node, sizeof p->replicas);
     const size_t at = place_of(topic, m.partition);
     if (cnk_meta_move_of(topic, m.partition) == NULL) {
+        if (cnk_array_reserve((void **)&topic->moves, &topic->move_capacity, topic->move_count + 1, sizeof m) != 0)
+            return CHRONIK_ENOMEM;
         memmove(topic->moves + at + 1, topic->moves + at, (topic->move_count - at) * sizeof *topic->moves);
         topic->move_count++;
     }
@@ -192,11 +192,8 @@ static int read_target(cnk_meta_topic *topic, cnk_reader *body, cnk_reader *flag
     return 0;
 }
 
-int cnk_meta_target_apply(cnk_meta_topic *topic, const cnk_meta_topic *old, uint32_t count, cnk_reader *body) {
-    cnk_free(topic->moves);
-    topic->moves = NULL;
-    topic->move_count = 0;
-    int rc = cnk_meta_moves_copy(old, count, topic);
+int cnk_meta_target_apply(cnk_meta_topic *topic, uint32_t count, cnk_reader *body) {
+    int rc = 0;
     cnk_reader flags = *body;
     cnk_meta_list replicas;
     for (uint32_t i = 0; i < count; i++) (void)read_move(&flags, &replicas);

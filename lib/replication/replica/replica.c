@@ -479,6 +479,8 @@ int cnk_replica_sent(const cnk_replica *r, const chronik_raft_message *append, u
 void cnk_replica_committed(cnk_replica *r, uint64_t commit_index) {
     uint64_t before = r->commit_index;
     CNK_ASSERT(commit_index >= before);
+    if (r->events->committing && r->events->committing(r->arg, commit_index) != 0) return;
+
     r->commit_index = commit_index;
     r->blocked.looks = 0;
     cnk_members_committed(r);

@@ -138,6 +138,9 @@ typedef struct cnk_replica_events {
     /* Does anything on this follower wait for commits? If not, the leader may tell of them later. NULL: yes. */
     bool (*has_readers)(void *arg);
     void (*blocked)(void *arg, cnk_replica *replica); /* it has become so (blocked.h); may be NULL */
+    /* Entries up to the index are about to be committed. An error puts that off until Raft's next step, so it must not fail for
+     * commands that were proposed here. May be NULL. */
+    int (*committing)(void *arg, uint64_t commit_index);
 } cnk_replica_events;
 
 /* Takes a recovered stream. Blocks (it may read a configuration or commands). No event but restore and apply is
