@@ -590,9 +590,12 @@ static void put_backends(cnk_writer *w, const cnk_telemetry *telemetry, const to
 
 static void put_written(cnk_writer *w, const cnk_telemetry *telemetry, const totals *t) {
     static const char name[] = "chronik_disk_written_bytes_total";
-    cnk_prometheus_head(w, name, "counter", "Bytes written to the write-ahead log and to packs, by cause.");
+    cnk_prometheus_head(w, name, "counter",
+                        "Bytes written to the write-ahead log, to checkpoints and to packs, by cause.");
     cnk_prometheus_series(w, name, "cause", "wal", 3);
     cnk_prometheus_value(w, t->wal.bytes_written);
+    cnk_prometheus_series(w, name, "cause", "checkpoint", strlen("checkpoint"));
+    cnk_prometheus_value(w, cnk_wal_checkpoint_bytes(telemetry->rt->wal));
 
     for (cnk_tier_cause cause = 0; cause < CNK_TIER_CAUSES; cause++) {
         const char *label = cnk_tier_cause_name(cause);

@@ -90,7 +90,7 @@ static bool is_safe(cnk_replica *r) {
     if (r->safe_at == 0) return true;
     cnk_wal_stats_get(r->shard->options.wal, &wal);
     if (wal.checkpoints < r->safe_at) {
-        cnk_wal_checkpoint(r->shard->port);
+        cnk_wal_checkpoint_paced(r->shard->port);
         return false;
     }
     r->safe_at = 0;

@@ -26,6 +26,9 @@
 #include "platform/base/mem.h"
 #include "storage/wal/internal.h"
 
+#define PACE_BYTES_PER_MS 2000u /* that paced checkpoints write */
+#define PACE_MS_MAX 30000u      /* between two of them */
+
 typedef enum checkpoint_event {
     BEGUN,
     COLLECTED,
@@ -50,6 +53,8 @@ struct cnk_wal_checkpoints { /* [mutex] */
     size_t ports_left;             /* COLLECTING */
     cnk_wal_checkpoint_id written; /* by the last attempt; number 0: it has not come to a durable file */
     uint64_t not_before_ns;        /* for those that the log takes by itself */
+    uint64_t paced_ns;             /* cnk_wal_checkpoint_paced begins none before */
+    uint64_t paced_bytes;          /* of all checkpoints, when that time was set */
     bool is_wanted_again;          /* somebody asked for one while this one was under way */
 };
 
@@ -159,6 +164,23 @@ void cnk_wal_checkpoint(cnk_wal_port *port) {
     if (wal->checkpoints->state != CHECKPOINT_IDLE) wal->checkpoints->is_wanted_again = true;
     if (may_begin(wal)) begin(wal);
     pthread_mutex_unlock(&wal->mutex);
+}
+
+void cnk_wal_checkpoint_paced(cnk_wal_port *port) {
+    cnk_wal *wal = port->wal;
+
+    pthread_mutex_lock(&wal->mutex);
+    if (may_begin(wal) && cnk_wal_now_ns(wal) >= wal->checkpoints->paced_ns) begin(wal);
+    pthread_mutex_unlock(&wal->mutex);
+}
+
+/* The larger a checkpoint was, the longer the pause behind it. */
+static void pace(cnk_wal *wal) {
+    cnk_wal_checkpoints *c = wal->checkpoints;
+    const uint64_t bytes = cnk_wal_checkpoint_bytes(wal), ms = (bytes - c->paced_bytes) / PACE_BYTES_PER_MS;
+
+    c->paced_bytes = bytes;
+    c->paced_ns = cnk_wal_now_ns(wal) + (ms < PACE_MS_MAX ? ms : PACE_MS_MAX) * UINT64_C(1000000);
 }
 
 void cnk_wal_checkpoint_if_due(cnk_wal *wal) {
@@ -302,6 +324,7 @@ void cnk_wal_checkpoint_step(cnk_wal *wal) {
 
     pthread_mutex_lock(&wal->mutex);
     wal->checkpoints->written = id;
+    pace(wal);
     turn(wal, code == 0 ? FILE_DURABLE : FAILED);
     if (wal->locked.ports_count > 0) cnk_wal_port_post_wake(wal->locked.ports[0]);
     pthread_mutex_unlock(&wal->mutex);

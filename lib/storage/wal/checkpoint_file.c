@@ -23,7 +23,8 @@
 
 struct cnk_wal_checkpoint_file {
     cnk_wal_checkpoints_found found;
-    uint64_t number; /* of the newest durable one */
+    uint64_t number;           /* of the newest durable one */
+    cnk_counter bytes_written; /* with twins */
 
     /* The base is the checkpoint from which clean streams are copied. 0: there is none, so all streams are written down. */
     uint64_t base_number;
@@ -114,6 +115,7 @@ static int twin_copy_piece(cnk_wal *wal) {
     int code = got < 0 ? (int)got : 0;
     if (got > 0) {
         code = io->disk_ops->write(io->disk, c->twin.to, &(struct iovec){buf, (size_t)got}, 1, pos, NULL);
+        if (code == 0) cnk_counter_add(&c->bytes_written, (uint64_t)got);
         c->twin.pos += (uint64_t)got;
     }
 
@@ -192,6 +194,7 @@ static int put(cnk_wal *wal, const void *data, size_t len, chronik_error *err) {
     if (len == 0) return 0;
     struct iovec iov = {(void *)(uintptr_t)data, len};
     int code = wal->io->disk_ops->write(wal->io->disk, c->copy.file, &iov, 1, c->copy.pos, err);
+    if (code == 0) cnk_counter_add(&c->bytes_written, len);
     c->copy.crc = cnk_crc32c(c->copy.crc, data, len);
     c->copy.pos += len;
     return code;
@@ -439,6 +442,7 @@ int cnk_wal_checkpoint_file_step(cnk_wal *wal, cnk_wal_checkpoint_id *ret_id) {
     return 0;
 }
 
+uint64_t cnk_wal_checkpoint_bytes(const cnk_wal *wal) { return cnk_counter_get(&wal->checkpoint_file->bytes_written); }
 bool cnk_wal_checkpoint_file_has_base(const cnk_wal *wal) { return wal->checkpoint_file->base_number > 0; }
 uint64_t cnk_wal_checkpoint_file_number(const cnk_wal *wal) { return wal->checkpoint_file->number; }
 

@@ -383,6 +383,11 @@ bool cnk_wal_merge(cnk_wal_port *port, unsigned max, void (*done)(void *arg, int
  * it. It never holds up a commit. Nobody has to ask: as long as there is a file to free, the WAL takes them by itself. Nothing
  * happens before ports have all recovered streams. */
 void cnk_wal_checkpoint(cnk_wal_port *port);
+/* Takes a checkpoint, unless one runs or the last one was too recent for its size. For callers that ask until they have one: any
+ * number of them share it. */
+void cnk_wal_checkpoint_paced(cnk_wal_port *port);
+/* Returns the bytes written to checkpoints and their twins since the start. Any thread. */
+uint64_t cnk_wal_checkpoint_bytes(const cnk_wal *wal);
 /* Returns true if files are about to be freed. Any thread. */
 bool cnk_wal_is_freeing(cnk_wal *wal);
 
