@@ -2573,44 +2573,93 @@ static bool is_left(manner how, uint64_t index) {
     return how != COMPACTED || (index > 2 && index % 5 != 0 && (index < 100 || index > 200) && index < 290);
 }
 
-static bool taken, takes_more;
+static bool takes_more;
+static int takings_open;
 static void on_taken(cnk_tier_taking *x) {
-    (void)x;
-    taken = true;
+    free((void *)(uintptr_t)x->rows);
+    cnk_free((void *)(uintptr_t)x->bytes);
+    takings_open--;
 }
 
-static int take(uint64_t first, uint64_t last, manner how) {
+static uint64_t copy_of(uint64_t id) { return COPY - 5 + id; }
+
+static void take_begin(cnk_tier_taking *x, uint64_t id, uint64_t first, uint64_t last, manner how) {
     cnk_wal_place *rows = calloc((size_t)(last - first) + 1, sizeof *rows);
     cnk_writer bytes;
-    cnk_tier_taking x = {.stream = COPY,
-                         .rows = rows,
-                         .first_index = first,
-                         .last_index = last,
-                         .first_offset = base_offset(5, first),
-                         .throttled = how == THROTTLED,
-                         .more = takes_more,
-                         .done = on_taken};
+    *x = (cnk_tier_taking){.stream = copy_of(id),
+                           .rows = rows,
+                           .first_index = first,
+                           .last_index = last,
+                           .first_offset = base_offset(id, first),
+                           .throttled = how == THROTTLED,
+                           .more = takes_more,
+                           .done = on_taken};
     ck_assert_ptr_nonnull(rows);
     cnk_writer_growing(&bytes, 0);
     for (uint64_t index = first; index <= last; index++) {
         if (!is_left(how, index)) continue;
-        cnk_wal_place *row = &rows[x.count++];
-        row->entry = entry_of(5, index);
-        row->entry.base_offset = base_offset(5, index);
-        payload_of(5, index, expected, row->entry.len);
+        cnk_wal_place *row = &rows[x->count++];
+        row->entry = entry_of(id, index);
+        row->entry.base_offset = base_offset(id, index);
+        payload_of(id, index, expected, row->entry.len);
         row->crc = cnk_crc32c(0, expected, row->entry.len);
         cnk_write_bytes(&bytes, expected, row->entry.len);
     }
-    if (how == OUT_OF_ORDER) rows[x.count - 1].entry.index = first;
+    if (how == OUT_OF_ORDER) rows[x->count - 1].entry.index = first;
     ck_assert_int_eq(bytes.error, 0);
-    x.bytes = bytes.data;
-    taken = false;
-    cnk_tier_take(w.ports[5 % PORTS], &x);
-    while (!taken) turn(1);
-    cnk_writer_free(&bytes);
-    free(rows);
+    x->bytes = bytes.data;
+    takings_open++;
+    cnk_tier_take(w.ports[id % PORTS], x);
+}
+
+static int take(uint64_t first, uint64_t last, manner how) {
+    cnk_tier_taking x;
+    take_begin(&x, 5, first, last, how);
+    while (takings_open > 0) turn(1);
     return x.code;
 }
+
+enum { SMALL_COPIES = 20 };
+
+/* Each has one batch. They come in descending order, and the stream of the first id never comes. */
+static void take_small_copies(void) {
+    cnk_tier_taking all[SMALL_COPIES + 1];
+    for (uint64_t id = SMALL_COPIES; id > 0; id--) take_begin(&all[id], id, 1, 2, WHOLE);
+    while (takings_open > 0) turn(1);
+
+    for (uint64_t id = 2; id <= SMALL_COPIES; id++) {
+        const cnk_wal_origin origin = {2, 1, base_offset(id, 3), 1, 0, 0, 0};
+        ck_assert_int_eq(all[id].code, 0);
+        ck_assert_int_eq(cnk_wal_stream_new_from(w.wal_ports[id % PORTS], copy_of(id), NULL, &origin, &w.streams[id]),
+                         0);
+        w.durable[id] = 2;
+        ck_assert_int_eq(cnk_tier_stream_attach(w.ports[id % PORTS], w.streams[id], NULL), 0);
+    }
+}
+
+/* The first one begins its pack before the others have come. */
+START_TEST(small_takings_share_a_pack) {
+    world_new();
+    take_small_copies();
+    ck_assert_uint_le(stats().packs, 2);
+
+    world_reopen();
+    for (uint64_t id = 2; id <= SMALL_COPIES; id++) ck_assert_uint_eq(check_cold(id, 0, 100000), 1);
+    ends_whole();
+}
+END_TEST
+
+/* Alone, each would read its row block and its batch. */
+START_TEST(small_sections_share_their_reads) {
+    world_new();
+    take_small_copies();
+
+    pack_reads = 0;
+    for (uint64_t id = 2; id <= SMALL_COPIES; id++) ck_assert_uint_eq(check_cold(id, 0, 100000), 1);
+    ck_assert_int_lt((int)pack_reads, SMALL_COPIES);
+    ends_whole();
+}
+END_TEST
 
 /* A replica begins with what it has got, goes on by itself, and starts again. */
 START_TEST(taken_entries_are_read_back) {
@@ -2855,6 +2904,8 @@ int main(void) {
     tcase_add_test(takings, throttled_entries_are_taken_at_once);
     tcase_add_loop_test(takings, what_was_taken_in_vain_goes, 0, 2);
     tcase_add_test(takings, several_takings_fill_one_pack);
+    tcase_add_test(takings, small_takings_share_a_pack);
+    tcase_add_test(takings, small_sections_share_their_reads);
     tcase_add_loop_test(takings, an_unfinished_pack_leaves_nothing, 0, 4);
     tcase_add_test(takings, what_cannot_be_taken_leaves_nothing);
     tcase_add_test(takings, what_compaction_has_left_is_read_over_its_gaps);

@@ -17,6 +17,7 @@
 #include "platform/io/file_limits.h"
 #include "storage/store/store.h"
 #include "storage/tier/internal.h"
+#include "storage/tier/sheets.h"
 #include "storage/tier/pressure.h"
 
 #define FORGET_MAX 1000
@@ -483,9 +484,10 @@ void cnk_tier_rows_unref(tier_rows *rows) {
 
 static uint64_t rows_key(uint32_t instance, uint32_t block) { return (uint64_t)instance << 32 | block; }
 
-static void rows_evict_locked(cnk_tier *t, tier_rows *rows) {
+void cnk_tier_rows_evict_locked(cnk_tier *t, uint64_t key) {
+    tier_rows *rows = cnk_map_remove(&t->rows_of, key);
+    if (!rows) return;
     cnk_list_remove(&rows->link);
-    cnk_map_remove(&t->rows_of, rows->key);
     t->rows_bytes -= rows->len + TIER_ROWS_OVERHEAD;
     cnk_tier_rows_unref(rows);
 }
@@ -494,48 +496,56 @@ static void rows_evict_locked(cnk_tier *t, tier_rows *rows) {
 void cnk_tier_rows_forget_locked(cnk_tier *t, const tier_pack *p) {
     for (uint32_t i = 0; i < p->pack->section_count && t->rows_bytes > 0; i++) {
         const cnk_pack_section *x = &p->pack->sections[i];
-        for (uint32_t n = 0; n < x->block_count; n++) {
-            tier_rows *rows = cnk_map_get(&t->rows_of, rows_key(p->instance, x->block_first + n));
-            if (rows) rows_evict_locked(t, rows);
-        }
+        for (uint32_t n = 0; n < x->block_count; n++)
+            cnk_tier_rows_evict_locked(t, rows_key(p->instance, x->block_first + n));
     }
+    cnk_tier_sheets_forget_locked(t, p->pack, p->instance);
+}
+
+void cnk_tier_rows_use_locked(cnk_tier *t, tier_rows *rows) {
+    atomic_fetch_add_explicit(&rows->refs, 1, memory_order_relaxed);
+    cnk_list_remove(&rows->link);
+    cnk_list_push_front(&t->rows, &rows->link);
 }
 
 static tier_rows *rows_cached(cnk_tier *t, uint64_t key) {
     cnk_tier_lock(t);
     tier_rows *rows = cnk_map_get(&t->rows_of, key);
-    if (rows) {
-        atomic_fetch_add_explicit(&rows->refs, 1, memory_order_relaxed);
-        cnk_list_remove(&rows->link);
-        cnk_list_push_front(&t->rows, &rows->link);
-    }
+    if (rows) cnk_tier_rows_use_locked(t, rows);
     cnk_tier_unlock(t);
     return rows;
 }
 
-/* Puts them into the cache, with a reference of its own, unless somebody was faster; drops the oldest over the limit.
- */
-static void rows_keep(cnk_tier *t, tier_rows *rows) {
-    cnk_tier_lock(t);
+void cnk_tier_rows_keep_locked(cnk_tier *t, tier_rows *rows) {
     if (!cnk_map_get(&t->rows_of, rows->key) && cnk_map_put(&t->rows_of, rows->key, rows) == 0) {
         atomic_fetch_add_explicit(&rows->refs, 1, memory_order_relaxed);
         cnk_list_push_front(&t->rows, &rows->link);
         t->rows_bytes += rows->len + TIER_ROWS_OVERHEAD;
     }
     while (t->rows_bytes > t->options.row_cache_bytes && !cnk_list_empty(&t->rows))
-        rows_evict_locked(t, CNK_CONTAINER(t->rows.prev, tier_rows, link));
+        cnk_tier_rows_evict_locked(t, CNK_CONTAINER(t->rows.prev, tier_rows, link)->key);
+}
+
+static void rows_keep(cnk_tier *t, tier_rows *rows) {
+    cnk_tier_lock(t);
+    cnk_tier_rows_keep_locked(t, rows);
     cnk_tier_unlock(t);
 }
 
-static tier_rows *rows_new(const cnk_pack *pack, uint32_t instance, uint32_t block, const uint8_t *bytes) {
-    uint32_t len = pack->blocks[block].len;
+tier_rows *cnk_tier_rows_new(uint64_t key, uint32_t len) {
     tier_rows *rows = cnk_malloc(sizeof *rows + len);
     if (!rows) return NULL;
     rows->link = (cnk_list){NULL, NULL};
     atomic_init(&rows->refs, 1);
-    rows->key = rows_key(instance, block);
+    rows->key = key;
     rows->len = len;
-    memcpy(rows->bytes, bytes, len);
+    rows->is_reading = false;
+    return rows;
+}
+
+static tier_rows *rows_new(const cnk_pack *pack, uint32_t instance, uint32_t block, const uint8_t *bytes) {
+    tier_rows *rows = cnk_tier_rows_new(rows_key(instance, block), pack->blocks[block].len);
+    if (rows) memcpy(rows->bytes, bytes, rows->len);
     return rows;
 }
 
@@ -573,8 +583,11 @@ int cnk_tier_rows_get(cnk_tier *t, const cnk_pack *pack, uint32_t instance, uint
     uint32_t last = rows_read_end(pack, block, end) - 1;
     size_t skew = 0, len = (size_t)(pack->blocks[last].pos + pack->blocks[last].len - first->pos);
     uint8_t *scratch = cnk_tier_scratch_get(t);
-    int rc = scratch ? cnk_pack_read(pack, first->pos, len, scratch, err, &skew) : CHRONIK_ENOMEM;
+    int rc = scratch ? 0 : CHRONIK_ENOMEM;
+    if (rc == 0 && !cnk_tier_sheets_read(t, pack, instance, first->pos, len, scratch))
+        rc = cnk_pack_read(pack, first->pos, len, scratch, err, &skew);
     if (rc == 0) rc = cnk_pack_block_check(pack, block, scratch + skew, err);
+    if (rc == CHRONIK_ECORRUPT) cnk_tier_sheets_forget(t, pack, instance);
     if (rc == 0 && !(rows = rows_new(pack, instance, block, scratch + skew))) rc = CHRONIK_ENOMEM;
     if (rc == 0) {
         rows_ahead(t, pack, instance, block + 1, last + 1, scratch + skew + first->len);

@@ -4,7 +4,8 @@
  *   1. Find the stream's section under the catalog's mutex, and take its pack into use. Open the pack if it is closed.
  *   2. Get the row block, from the cache or with one read.
  *   3. Find a stretch of payloads that lie side by side. Read it in pieces into the caller's rope, and check each
- *      payload's CRC there. Readers of a scattered pack get slices of shared windows instead (sweep.c).
+ *      payload's CRC there. Readers of a scattered pack get slices of shared windows instead (sweep.c). Small stretches
+ *      are copied from sheets, which neighbours share (sheets.c).
  *
  * Any thread may read. A read holds only its use of the pack and references to rows.
  *
@@ -16,6 +17,7 @@
 #include "platform/io/file_limits.h"
 #include "storage/store/store.h"
 #include "storage/tier/internal.h"
+#include "storage/tier/sheets.h"
 #include "storage/tier/sweep.h"
 
 #define READ_BYTES ((size_t)1 << 20) /* a piece: with what lies before and after it, it fits a chunk */
@@ -210,14 +212,16 @@ static int payload_damaged(const found *f, const cnk_pack_row *r, chronik_error 
 }
 
 /* Adds a piece of a stretch to the rope, and says where it lies. It may shorten the piece. */
-static int read_piece(cnk_tier *t, tier_sweep *sweep, const cnk_pack *pack, uint64_t pos, size_t *len, cnk_rope *out,
+static int read_piece(cnk_tier *t, tier_sweep *sweep, const found *f, uint64_t pos, size_t *len, cnk_rope *out,
                       chronik_error *err, const uint8_t **ret_bytes) {
+    const cnk_pack *pack = f->pack;
     size_t skew = 0;
     *ret_bytes = cnk_tier_sweep_bytes(t, sweep, pack, pos, len, out);
     if (*ret_bytes) return cnk_rope_add(out, *ret_bytes, *len);
     uint8_t *to = cnk_rope_room(out, CNK_PACK_SPAN(pos, *len));
     if (!to) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory for a read from a pack");
-    const int rc = cnk_pack_read(pack, pos, *len, to, err, &skew);
+    const bool is_shared = cnk_tier_sheets_read(t, pack, f->instance, pos, *len, to);
+    const int rc = is_shared ? 0 : cnk_pack_read(pack, pos, *len, to, err, &skew);
     *ret_bytes = to + skew;
     return rc ? rc : cnk_rope_add(out, to + skew, *len);
 }
@@ -234,7 +238,7 @@ static int read_stretch(cnk_tier *t, tier_sweep *sweep, const found *f, const st
         uint64_t left = x->len - done, pos = x->pos + done;
         size_t n = left <= READ_BYTES ? (size_t)left : READ_BYTES - (size_t)(pos % CNK_PACK_ALIGN);
         const uint8_t *bytes = NULL;
-        rc = read_piece(t, sweep, f->pack, pos, &n, out, err, &bytes);
+        rc = read_piece(t, sweep, f, pos, &n, out, err, &bytes);
         for (size_t at = 0; rc == 0 && at < n;) {
             size_t part = c.row.len - row_done < n - at ? c.row.len - row_done : n - at;
             crc = cnk_crc32c(crc, bytes + at, part);
@@ -252,6 +256,7 @@ static int read_stretch(cnk_tier *t, tier_sweep *sweep, const found *f, const st
         }
         done += n;
     }
+    if (rc == CHRONIK_ECORRUPT) cnk_tier_sheets_forget(t, f->pack, f->instance);
     if (rc) cnk_rope_cut(out, good);
     if (rc) *bad_end = c.row.base_offset + c.row.count;
     return rc;

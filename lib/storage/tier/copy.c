@@ -343,7 +343,7 @@ static uint64_t source_pos(const cnk_pack_copy *c) { return c->src & ((UINT64_C(
 
 static int64_t source_read(tier_job *j, uint64_t source, uint64_t pos, size_t len) {
     if (j->what == JOB_CONVERT) return cnk_wal_file_read_raw(j->files[source], pos, len, j->buf, &j->error);
-    if (j->what == JOB_TAKE) return (int64_t)cnk_tier_intake_read(j, pos, len);
+    if (j->what == JOB_TAKE) return (int64_t)cnk_tier_intake_read(j, source, pos, len);
     const cnk_pack *pack = j->old[source];
     uint64_t left = cnk_pack_bytes(pack) - pos;
     size_t skew, n = left < len ? (size_t)left : len;

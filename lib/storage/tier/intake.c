@@ -110,11 +110,16 @@ static int list_row(tier_job *j, cnk_pack_list *list, const cnk_pack_row *row, u
     return cnk_pack_list_row(list, row, CNK_PACK_STAYS | (in->file_bytes + at));
 }
 
+/* The job's takings are the sources of its payloads. */
+static const cnk_tier_taking *taking_of(const tier_job *j, uint64_t source) {
+    return source == 0 ? j->taking : j->company[source - 1];
+}
+
 /* Where the first entry or the last one is gone an empty one stands in its place, as after compaction. */
-static int list_rows(tier_job *j, cnk_pack_list *list) {
-    const cnk_tier_taking *x = j->taking;
-    const bool begins = !list->open;
-    uint64_t at = 0;
+static int list_taking(tier_job *j, cnk_pack_list *list, uint64_t source) {
+    const cnk_tier_taking *x = taking_of(j, source);
+    const bool begins = !list->open || source > 0;
+    uint64_t at = source << TIER_SOURCE_SHIFT;
     int rc = begins ? cnk_pack_list_section(list, x->stream) : 0;
     if (rc == 0 && begins && (x->count == 0 || x->rows[0].entry.index > x->first_index))
         rc = cnk_pack_list_lost(list, x->first_index, x->count > 0 ? x->rows[0].entry.term : 1, x->first_offset,
@@ -124,12 +129,18 @@ static int list_rows(tier_job *j, cnk_pack_list *list) {
         rc = list_row(j, list, &row, at);
         at += row.len;
     }
-    if (rc || x->more) return rc;
-    if (list->last.index < x->last_index)
-        rc = cnk_pack_list_lost(list, x->last_index, list->last.term, list->next_offset, list->next_offset);
+    if (rc || x->more || list->last.index >= x->last_index) return rc;
+    return cnk_pack_list_lost(list, x->last_index, list->last.term, list->next_offset, list->next_offset);
+}
+
+static int list_rows(tier_job *j, cnk_pack_list *list) {
+    int rc = 0;
+    for (uint32_t source = 0; rc == 0 && source <= j->company_count; source++) rc = list_taking(j, list, source);
+    if (rc || j->taking->more) return rc;
+
     j->lists[0] = list;
     j->list_count = 1;
-    return rc ? rc : cnk_pack_list_end(list);
+    return cnk_pack_list_end(list);
 }
 
 static int source_open(tier_job *j) {
@@ -184,9 +195,10 @@ int cnk_tier_intake_step(tier_job *j) {
     return rc || x->more ? rc : source_end(j);
 }
 
-size_t cnk_tier_intake_read(tier_job *j, uint64_t pos, size_t len) {
-    const uint8_t *bytes = j->intake ? j->intake->control.data : j->taking->bytes;
-    const uint64_t there = (j->intake ? j->intake->control.len : j->taking->bytes_len) - pos;
+size_t cnk_tier_intake_read(tier_job *j, uint64_t source, uint64_t pos, size_t len) {
+    const cnk_tier_taking *x = taking_of(j, source);
+    const uint8_t *bytes = j->intake ? j->intake->control.data : x->bytes;
+    const uint64_t there = (j->intake ? j->intake->control.len : x->bytes_len) - pos;
     if (there < len) len = (size_t)there;
     memcpy(j->buf, bytes + pos, len);
     return len;

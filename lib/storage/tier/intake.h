@@ -17,7 +17,7 @@ void cnk_tier_intakes_free(cnk_tier *t); /* the next start removes their files *
 /* The job's first steps. EAGAIN: there is more. After the last taking of a pack, the job has its list. */
 int cnk_tier_intake_step(tier_job *j);
 /* The job: copies payloads of that list into its buffer. Returns their length. */
-size_t cnk_tier_intake_read(tier_job *j, uint64_t pos, size_t len);
+size_t cnk_tier_intake_read(tier_job *j, uint64_t source, uint64_t pos, size_t len);
 void cnk_tier_intake_remove(tier_job *j); /* the job, after a failure: removes the unfinished file */
 
 #endif

@@ -108,6 +108,7 @@ typedef struct tier_hole {
 } tier_hole;
 
 enum { TIER_READERS = 4 };
+enum { TIER_TAKINGS_MAX = 128 }; /* in one pack */
 
 typedef struct tier_reader { /* where one group reads a stream */
     uint64_t place, lately_until_ns;
@@ -179,11 +180,12 @@ typedef struct tier_name_list {
 
 #define TIER_ROWS_OVERHEAD 64u /* the bytes that a cached row block counts for, beside its own */
 
-typedef struct tier_rows { /* a cached row block */
+typedef struct tier_rows { /* a cached row block, or a cached sheet: sheets.h */
     cnk_list link;         /* tier->rows, the newest first */
     atomic_uint refs;
     uint64_t key;
     uint32_t len;
+    bool is_reading; /* a sheet that has no bytes yet; under the mutex */
     uint8_t bytes[];
 } tier_rows;
 
@@ -360,24 +362,26 @@ typedef struct tier_job {
     uint32_t old_at;    /* the one at hand when something was wrong */
     bool stops_at_gaps; /* REWRITE: sections behind a gap in their stream stay in the old packs */
     bool spreads;       /* REWRITE: of several full packs the streams from `stream_from` on, as many as make a pack; */
-    uint64_t stream_from, stream_next; /* and where the next one begins; 0: there is none */
-    cnk_pack_list list;                /* REWRITE, CLEAN, TAKE: its own */
-    const cnk_tier_taking *taking;     /* TAKE */
-    tier_group *group;                 /* MAP, CLEAN */
-    bool same;                         /* CLEAN: nothing would change, and no pack is made */
-    bool cuts;                         /* DELETE: the space may be freed a piece at a time */
-    bool sorts;                        /* REWRITE: of a scattered pack */
-    bool reclaims;                     /* REWRITE: space.c has chosen the pack */
-    bool is_gentle;                    /* REWRITE: it reclaims little, and that is not urgent */
-    bool erases;                       /* REWRITE: it sorts for an erasure */
-    bool may_stay;                     /* CONVERT: the file could stay under pressure */
-    bool beside;                       /* it runs beside other jobs, up to STEP_NAME: side.c */
-    bool source_unnamed;               /* the name of its source is not synced yet */
-    uint64_t failed_syncs;             /* the tier's, before its first file was made */
-    struct tier_intake *intake;        /* TAKE, DISCARD: the pack that several takings share, or NULL */
-    uint32_t waits;                    /* DELETE: for readers, so far */
-    size_t step_bytes;                 /* to read or write at once */
-    uint64_t moved_bytes;              /* read and written, and not paid for yet */
+    uint64_t stream_from, stream_next;                    /* and where the next one begins; 0: there is none */
+    cnk_pack_list list;                                   /* REWRITE, CLEAN, TAKE: its own */
+    const cnk_tier_taking *taking;                        /* TAKE */
+    const cnk_tier_taking *company[TIER_TAKINGS_MAX - 1]; /* TAKE: small ones behind it, which share its pack */
+    uint32_t company_count;
+    tier_group *group;          /* MAP, CLEAN */
+    bool same;                  /* CLEAN: nothing would change, and no pack is made */
+    bool cuts;                  /* DELETE: the space may be freed a piece at a time */
+    bool sorts;                 /* REWRITE: of a scattered pack */
+    bool reclaims;              /* REWRITE: space.c has chosen the pack */
+    bool is_gentle;             /* REWRITE: it reclaims little, and that is not urgent */
+    bool erases;                /* REWRITE: it sorts for an erasure */
+    bool may_stay;              /* CONVERT: the file could stay under pressure */
+    bool beside;                /* it runs beside other jobs, up to STEP_NAME: side.c */
+    bool source_unnamed;        /* the name of its source is not synced yet */
+    uint64_t failed_syncs;      /* the tier's, before its first file was made */
+    struct tier_intake *intake; /* TAKE, DISCARD: the pack that several takings share, or NULL */
+    uint32_t waits;             /* DELETE: for readers, so far */
+    size_t step_bytes;          /* to read or write at once */
+    uint64_t moved_bytes;       /* read and written, and not paid for yet */
     struct { /* CONVERT: a read on another thread, which has `buf` and this struct while it is `busy` */
         chronik_job job;
         atomic_bool busy;
@@ -592,6 +596,14 @@ void cnk_tier_catalog_free(cnk_tier *t);
 int cnk_tier_rows_get(cnk_tier *t, const cnk_pack *pack, uint32_t instance, uint32_t block, uint32_t end,
                       chronik_error *err, tier_rows **ret_rows);
 void cnk_tier_rows_unref(tier_rows *rows);
+/* Returns an entry of the cache with one reference, to be filled. NULL: no memory. */
+tier_rows *cnk_tier_rows_new(uint64_t key, uint32_t len);
+/* Adds a reference to a cached entry, and makes it the newest. */
+void cnk_tier_rows_use_locked(cnk_tier *t, tier_rows *rows);
+/* Caches the entry, unless its key is there. Drops the oldest ones over the limit. */
+void cnk_tier_rows_keep_locked(cnk_tier *t, tier_rows *rows);
+/* Drops the entry with the key, if there is one. */
+void cnk_tier_rows_evict_locked(cnk_tier *t, uint64_t key);
 uint8_t *cnk_tier_scratch_get(cnk_tier *t);
 void cnk_tier_scratch_put(cnk_tier *t, uint8_t *scratch);
 

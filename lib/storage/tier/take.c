@@ -9,6 +9,8 @@
 #include "storage/tier/intake.h"
 #include "storage/tier/internal.h"
 
+enum { SMALL_BYTES = 256 << 10, SMALL_ROWS = 1024 }; /* of a taking that may share its pack */
+
 static void answered(chronik_post *post) {
     cnk_tier_taking *x = CNK_CONTAINER(post, cnk_tier_taking, post);
     x->done(x);
@@ -57,6 +59,27 @@ static void answer_first(cnk_tier *t, int code, const chronik_error *why) {
     answer(x, code);
 }
 
+/* Returns true if the taking is small, and has a whole section. */
+static bool may_share(cnk_tier *t, const cnk_tier_taking *x) {
+    if (x->more || x->bytes_len > SMALL_BYTES || x->count > SMALL_ROWS) return false;
+
+    cnk_tier_lock(t);
+    const bool continues = cnk_tier_intake_exists_locked(t, x->stream);
+    cnk_tier_unlock(t);
+    return !continues;
+}
+
+/* A pack costs a file and two fsyncs, however small it is. */
+static void find_company(cnk_tier *t, tier_job *j) {
+    if (!may_share(t, j->taking)) return;
+
+    for (cnk_list *l = j->taking->link.next; l != &t->takings && j->company_count < TIER_TAKINGS_MAX - 1; l = l->next) {
+        const cnk_tier_taking *x = CNK_CONTAINER(l, cnk_tier_taking, link);
+        if (!may_share(t, x)) return;
+        j->company[j->company_count++] = x;
+    }
+}
+
 bool cnk_tier_take_next(cnk_tier *t) {
     tier_job *j = &t->job;
     j->intake = cnk_tier_intake_dropped(t);
@@ -67,6 +90,7 @@ bool cnk_tier_take_next(cnk_tier *t) {
         j->taking = NULL;
         answer_first(t, CHRONIK_ENOMEM, NULL);
     }
+    if (j->taking) find_company(t, j);
     j->what = j->taking ? JOB_TAKE : JOB_DISCARD;
     cnk_tier_phase_set(t, TIER_TAKING);
     t->aside = true;
@@ -82,7 +106,7 @@ void cnk_tier_take_done(cnk_tier *t) {
     }
     j->made = NULL;
     cnk_tier_intake_end(t, j);
-    if (j->taking) answer_first(t, j->code, &j->error);
+    for (uint32_t i = 0; j->taking && i <= j->company_count; i++) answer_first(t, j->code, &j->error);
     cnk_tier_job_clear(j);
     cnk_tier_phase_set(t, TIER_IDLE);
     cnk_tier_move(t);
