@@ -32,9 +32,10 @@
 #include "storage/wal/pace.h"
 
 enum {
-    SKIPPING_READS_MAX = 4,   /* under way, each by itself */
-    TOGETHER_SKIPS_MIN = 128, /* fewer lie too far apart in a stride to share reads */
-    TOGETHER_READS_MAX = 1024 /* of the waiting ones, so many are looked at */
+    SKIPPING_READS_MAX = 4,    /* under way, each by itself */
+    TOGETHER_SKIPS_MIN = 128,  /* fewer lie too far apart in a stride to share reads */
+    TOGETHER_READS_MAX = 1024, /* of the waiting ones, so many are looked at for these skips */
+    TINY_BYTES = 2048          /* a read of fewer wastes most of its page */
 };
 
 typedef struct reader { /* someone will go on here */
@@ -62,7 +63,7 @@ struct cnk_extent {
     cnk_cold_want *asked_by;       /* while it is read: who began it; NULL: it is read ahead */
     uint64_t version;              /* of the want that began it */
     uint32_t pins;
-    uint32_t skips; /* cnk_stride_skips */
+    uint32_t skips; /* skips_of */
     bool ready;
     bool ahead;             /* nobody has been given any of it */
     uint64_t at_ns;         /* unpinned */
@@ -260,24 +261,34 @@ static bool is_large(const cnk_extent *e) {
 
 /* Chains the waiting reads of the same stride to this one, if they are enough. */
 static void take_company(cnk_extent *e) {
-    cnk_extent *company[TOGETHER_READS_MAX];
-    size_t seen = 0, n = 0, skips = e->skips;
+    size_t seen = 0, skips = e->skips;
     CNK_LIST_EACH (node, &e->home->cold.waiting) {
-        cnk_extent *other = CNK_CONTAINER(node, cnk_extent, turn);
-        if (seen++ == TOGETHER_READS_MAX) break;
-        if (other->skips == 0 || !cnk_stride_is_shared(&e->read, &other->read)) continue;
-
-        company[n++] = other;
-        skips += other->skips;
+        const cnk_extent *other = CNK_CONTAINER(node, cnk_extent, turn);
+        if (seen++ == TOGETHER_READS_MAX || skips >= TOGETHER_SKIPS_MIN) break;
+        if (other->skips > 0 && cnk_stride_is_shared(&e->read, &other->read)) skips += other->skips;
     }
     if (skips < TOGETHER_SKIPS_MIN) return;
 
-    while (n-- > 0) {
-        cnk_list_remove(&company[n]->turn);
-        company[n]->read.with = e->read.with;
-        e->read.with = &company[n]->read;
+    cnk_cold_read *last = &e->read;
+    CNK_LIST_EACH (node, &e->home->cold.waiting) {
+        cnk_extent *other = CNK_CONTAINER(node, cnk_extent, turn);
+        if (other->skips == 0 || !cnk_stride_is_shared(&e->read, &other->read)) continue;
+
+        cnk_list_remove(&other->turn);
+        last->with = &other->read;
+        last = last->with;
         e->home->cold.large++;
     }
+}
+
+/* Among many partitions, a tiny read counts as a skip, so that it shares its page with the others. */
+static uint32_t skips_of(const cnk_extent *e) {
+    const uint32_t skips = cnk_stride_skips(&e->read);
+    if (skips > 0 || !e->read.pieces || e->home->cold.stream_of.count < TOGETHER_SKIPS_MIN) return skips;
+
+    size_t bytes;
+    (void)cnk_stride_count_fitting(&e->read, &bytes);
+    return bytes < TINY_BYTES;
 }
 
 static void read_begin(cnk_extent *e) {
@@ -303,7 +314,7 @@ static void extent_read(cnk_extent *e, uint32_t bytes_max) {
     const cnk_log_cold *cold = e->home->broker->options.cold;
     e->read.bytes_max = bytes_max;
     e->read.far = !e->read.pieces && cold && cold->is_far && cold->is_far(cold->self, e->read.stream, e->read.offset);
-    e->skips = cnk_stride_skips(&e->read);
+    e->skips = skips_of(e);
     pin(e); /* its job's */
     count(e, bytes_max);
     cnk_shard_hold(e->home);
