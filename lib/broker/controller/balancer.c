@@ -15,8 +15,9 @@
 #include "replication/meta/roles.h"
 
 enum {
-    MOVES_MAX = 32,   /* at a time */
-    CHANGES_MAX = 256 /* of preferred leaders, in one round */
+    MOVES_MAX = 32,   /* at a time, or more in a large cluster: */
+    WAVES_MAX = 32,   /* so many times these are all its partitions. Each wave costs the new nodes two checkpoints */
+    CHANGES_MAX = 256 /* in one round */
 };
 
 typedef struct load {
@@ -265,10 +266,11 @@ static void share_lead(balance *b, const cnk_meta_topic *topic, int32_t partitio
 }
 
 static void each_partition(balance *b, void (*visit)(balance *b, const cnk_meta_topic *topic, int32_t partition)) {
+    const size_t wave = b->head->partition_count / WAVES_MAX, moves_max = wave > MOVES_MAX ? wave : MOVES_MAX;
     for (size_t t = 0; t < b->head->held_count; t++) {
         const cnk_meta_topic *topic = b->head->by_id[t];
         count_topic(b, topic);
-        for (int32_t i = 0; i < topic->partition_total && b->moving < MOVES_MAX && b->changes < CHANGES_MAX; i++)
+        for (int32_t i = 0; i < topic->partition_total && b->moving < moves_max && b->changes < CHANGES_MAX; i++)
             visit(b, topic, i);
     }
 }

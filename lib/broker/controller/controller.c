@@ -16,6 +16,7 @@
 #include "broker/controller/observers.h"
 #include "broker/controller/op_readiness.h"
 #include "broker/controller/preferred_leader.h"
+#include "broker/controller/reassignment.h"
 #include "broker/controller/snapshot_receive.h"
 #include "broker/controller/upgrade.h"
 #include "broker/request/forward_events.h"
@@ -548,6 +549,7 @@ static void controller_free(cnk_nodes *n) {
     if (n == NULL) return;
     cnk_controller_catch_up_free(n);
     cnk_controller_snapshots_free(n);
+    cnk_controller_reassign_forget_news(n);
     cnk_shard_isr_free(n);
     cnk_shard_damages_free(n);
     cnk_cluster_free(n->cluster);

@@ -32,7 +32,7 @@ typedef struct cnk_mark_write { /* doubts.c; it belongs to its job until `done` 
 } cnk_mark_write;
 
 typedef struct cnk_controllers_shared { /* by all shards; any thread */
-    atomic_size_t copies;               /* that this node receives */
+    atomic_size_t copies;               /* the memory shares of those that this node receives */
     _Atomic uint64_t copies_free_ns;    /* the copies that it has sent are paid for by then */
     _Atomic int64_t copies_rate;        /* the throttle at which that time was computed */
     atomic_bool older;                  /* another node knows that this one has lost synced data */
@@ -161,6 +161,11 @@ typedef struct cnk_controller {
     atomic_bool handed_over;       /* shard 0 reads it */
     struct cnk_bulletin *bulletin; /* NULL on shard 0 */
     cnk_controllers_shared shared; /* only shard 0's counts */
+    struct {                       /* reassignment.c: news of moves, for the metadata's next entry */
+        cnk_map by_stream;
+        cnk_deadline due;
+    } news;
+    cnk_map copies_by_stream; /* snapshot_receive.c: those of `copies` that have a partition */
 } cnk_controller;
 
 /* Returns the state that the controllers of all shards share. Any thread. */

@@ -30,7 +30,8 @@ static void check_totals(const cnk_nodes *n) {
     CNK_ASSERT(c->early.count <= CNK_NODES_EARLY_MAX);
 
     const size_t copies = atomic_load(&cnk_controller_shared(n)->copies);
-    CNK_ASSERT(n->broker->shard_count == 1 ? has_length(&c->copies, copies) : length_of(&c->copies) <= copies);
+    CNK_ASSERT(length_of(&c->copies) <= copies && c->copies_by_stream.count <= copies);
+    CNK_ASSERT(n->broker->shard_count > 1 || !cnk_list_empty(&c->copies) || copies == 0);
 }
 
 static void check_known_nodes(const cnk_nodes *n) {

@@ -22,6 +22,7 @@
 #include "broker/controller/observers.h"
 #include "broker/controller/readiness.h"
 #include "broker/controller/reassignment.h"
+#include "broker/controller/snapshot_receive.h"
 #include "broker/controller/snapshot_send.h"
 #include "broker/controller/voters.h"
 #include "broker/controller/waiting.h"
@@ -41,9 +42,10 @@
 #include "broker/shard/query_replica.h"
 #include "broker/shard/rpc_client.h"
 
-#define FOLLOWER_LOOKS 32u     /* in a round, for a replica to ask about */
-#define TURN_PAUSE_NS 200000u  /* between the pieces of a round */
-#define SMALL_BYTES (1u << 20) /* copies up to this size need no order among them */
+#define FOLLOWER_LOOKS 32u    /* in a round, for a replica to ask about */
+#define TURN_PAUSE_NS 200000u /* between the pieces of a round */
+#define NEWS_MAX 10000u       /* partitions in one entry of the metadata */
+#define NEWS_TICKS 2u         /* for which their news is collected */
 
 static bool has(const cnk_voters *set, const cnk_voter *who) {
     for (size_t i = 0; i < set->count; i++)
@@ -144,52 +146,91 @@ static bool has_its_voters(const cnk_nodes *n) {
     return cnk_replica_settled(r) && same(&cnk_replica_config_of(r)->new_, &all);
 }
 
-/* The metadata is told what has become of a partition: it is where it is to be, which counts once the metadata is there, too; or (`left`, a node) a member begins anew, and so has not belonged to it all
- * the time. */
-static bool note(cnk_nodes *n, const cnk_uuid *id, int32_t partition, const cnk_meta_list *replicas, int32_t left) {
-    cnk_publisher *pub = n->broker->publisher;
-    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(cnk_meta_image_head(cnk_publisher_meta(pub)), id);
-    if (topic == NULL || partition < 0 || partition >= topic->partition_total) return false;
-    const cnk_meta_partition *p = &topic->partitions[partition];
-    cnk_meta_move move = cnk_meta_move_begin(topic, partition);
-    if (p->replica_count != replicas->count ||
-        memcmp(p->replicas, replicas->node, replicas->count * sizeof replicas->node[0]) != 0 ||
-        (left < 0 ? move.previous.count == 0 || !has_its_voters(n) : !cnk_meta_list_has(&move.stayed, left)))
-        return false; /* it has been told already, or is to go elsewhere now */
-    if (left < 0) move.previous.count = 0;
-    cnk_meta_list others = {.count = 0};
-    for (unsigned i = 0; i < move.stayed.count; i++)
-        if (move.stayed.node[i] != left) others.node[others.count++] = move.stayed.node[i];
-    cnk_meta_move_left(&move, left < 0 ? replicas : &others);
-    cnk_meta_command command;
-    uint64_t index;
-    cnk_meta_command_init(&command);
-    cnk_shard_feature_add_members(n->broker, &command);
-    cnk_meta_command_target(&command, id, replicas, &move);
-    const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index);
-    cnk_meta_command_free(&command);
-    return rc == 0;
-}
-
-int cnk_controller_reassign_moved(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
-    const cnk_uuid id = cnk_read_uuid(&r);
-    const int32_t partition = (int32_t)cnk_read_le32(&r);
-    const int32_t left = (int32_t)cnk_read_le32(&r);
-    cnk_meta_list replicas = {.count = cnk_read_u8(&r)};
-    if (replicas.count > CNK_META_REPLICAS_MAX) return CHRONIK_EPROTO;
-    for (unsigned i = 0; i < replicas.count; i++) replicas.node[i] = (int32_t)cnk_read_le32(&r);
-    if (r.error != 0) return CHRONIK_EPROTO;
-    (void)note(n, &id, partition, &replicas, left);
-    cnk_cluster_answer(n->cluster, asked, 0, NULL);
-    return 0;
-}
-
+/* What has become of a partition: it is where it is to be, which counts once the metadata is there, too; or (`left`, a node) a member
+ * begins anew, and so has not belonged to it all the time. */
 typedef struct move_news {
     cnk_tour tour;
     cnk_uuid topic_id;
     int32_t partition, left;
     cnk_meta_list replicas;
 } move_news;
+
+/* Returns the partition's stream, and its move after the news. 0: the metadata knows it already, or it is to go elsewhere now. */
+static uint64_t move_after(const cnk_nodes *n, const move_news *m, cnk_meta_move *ret_move) {
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(cnk_nodes_head(n), &m->topic_id);
+    if (topic == NULL || m->partition < 0 || m->partition >= topic->partition_total) return 0;
+
+    const cnk_meta_partition *p = &topic->partitions[m->partition];
+    cnk_meta_move move = cnk_meta_move_begin(topic, m->partition);
+    if (p->replica_count != m->replicas.count ||
+        memcmp(p->replicas, m->replicas.node, p->replica_count * sizeof p->replicas[0]) != 0 ||
+        (m->left < 0 ? move.previous.count == 0 || !has_its_voters(n) : !cnk_meta_list_has(&move.stayed, m->left)))
+        return 0;
+
+    if (m->left < 0) move.previous.count = 0;
+    cnk_meta_list others = {.count = 0};
+    for (unsigned i = 0; i < move.stayed.count; i++)
+        if (move.stayed.node[i] != m->left) others.node[others.count++] = move.stayed.node[i];
+    cnk_meta_move_left(&move, m->left < 0 ? &m->replicas : &others);
+
+    *ret_move = move;
+    return p->stream;
+}
+
+void cnk_controller_reassign_forget_news(cnk_nodes *n) {
+    move_news *m;
+    for (size_t it = 0; (m = cnk_map_next(&n->controller->news.by_stream, &it)) != NULL;) cnk_free(m);
+    cnk_map_free(&n->controller->news.by_stream);
+}
+
+/* Every node copies a topic for each commit that changes it, so the news of many partitions share one entry. */
+static void propose_news(cnk_deadline *deadline) {
+    cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, news.due)->nodes;
+    cnk_publisher *pub = n->broker->publisher;
+    cnk_meta_command command;
+    cnk_meta_command_init(&command);
+    cnk_shard_feature_add_members(n->broker, &command);
+
+    bool any = false;
+    const move_news *m;
+    for (size_t it = 0; (m = cnk_map_next(&n->controller->news.by_stream, &it)) != NULL;) {
+        cnk_meta_move move;
+        if (move_after(n, m, &move) == 0) continue;
+        cnk_meta_command_target(&command, &m->topic_id, &m->replicas, &move);
+        any = true;
+    }
+
+    uint64_t index;
+    if (any && !n->shard->stopping)
+        (void)cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index);
+    cnk_meta_command_free(&command);
+    cnk_controller_reassign_forget_news(n);
+}
+
+/* An entry has one piece of news for a partition, since a second would undo the first. News that is dropped is told again. */
+static void note(cnk_nodes *n, const move_news *m) {
+    cnk_map *all = &n->controller->news.by_stream;
+    cnk_meta_move move;
+    const uint64_t stream = move_after(n, m, &move);
+    if (stream == 0) return;
+
+    move_news *copy = all->count < NEWS_MAX && !cnk_map_get(all, stream) ? cnk_memdup(m, sizeof *m) : NULL;
+    if (copy && cnk_map_put(all, stream, copy) != 0) cnk_free(copy);
+    if (n->controller->news.due.slot == 0) cnk_shard_peers_after(n, &n->controller->news.due, NEWS_TICKS);
+}
+
+int cnk_controller_reassign_moved(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
+    move_news m = {.topic_id = cnk_read_uuid(&r)};
+    m.partition = (int32_t)cnk_read_le32(&r);
+    m.left = (int32_t)cnk_read_le32(&r);
+    m.replicas.count = cnk_read_u8(&r);
+    if (m.replicas.count > CNK_META_REPLICAS_MAX) return CHRONIK_EPROTO;
+    for (unsigned i = 0; i < m.replicas.count; i++) m.replicas.node[i] = (int32_t)cnk_read_le32(&r);
+    if (r.error != 0) return CHRONIK_EPROTO;
+    note(n, &m);
+    cnk_cluster_answer(n->cluster, asked, 0, NULL);
+    return 0;
+}
 
 /* On shard 0. 16 topic id · i32 partition · i32 who begins anew (-1: nobody) · u8 replicas · i32 node for each */
 static void pass_on(cnk_tour *tour, cnk_shard *first) {
@@ -199,7 +240,7 @@ static void pass_on(cnk_tour *tour, cnk_shard *first) {
     cnk_writer w;
     if (first->stopping) return;
     if (leader == first->broker->options.node_id) {
-        (void)note(first->nodes, &m->topic_id, m->partition, &m->replicas, m->left);
+        note(first->nodes, m);
         return;
     }
     cnk_writer_fixed(&w, bytes, sizeof bytes);
@@ -261,6 +302,17 @@ static bool has_newcomers(const cnk_partition *p) {
     return cnk_replica_config_of(p->replica)->learners.count > (cnk_shard_query_learner(p) ? 1 : 0);
 }
 
+/* A replaced directory never answers, though its node is up. It would keep each group awake until that has its copy. */
+static void silence_replaced(const cnk_nodes *n, cnk_replica *r) {
+    const cnk_voters *voters = &cnk_replica_config_of(r)->new_;
+    for (size_t i = 0; i < voters->count; i++) {
+        const cnk_voter *who = &voters->voter[i];
+        const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, who->node);
+        if (node && !cnk_uuid_equal(&node->who.directory, &who->directory))
+            cnk_replica_silent(r, cnk_replica_member(who));
+    }
+}
+
 static void tend_members(cnk_nodes *n, const cnk_meta_topic *topic, const cnk_partition *p) {
     const cnk_meta_partition *mp = &topic->partitions[p->number];
     cnk_voters wanted;
@@ -270,6 +322,7 @@ static void tend_members(cnk_nodes *n, const cnk_meta_topic *topic, const cnk_pa
     const cnk_meta_move move = cnk_meta_move_begin(topic, p->number);
     if (cnk_nodes_shard(n)->image->dismissed.count > 0) wanted = without_dismissed(n, &wanted, &now->new_);
     const bool there = same(&now->new_, &wanted) && !has_newcomers(p);
+    if (!there) silence_replaced(n, p->replica);
     if (!there) tend(n, p->replica, &wanted, cnk_shard_query_learner(p), false);
     if (there && move.previous.count > 0 && cnk_replica_settled(p->replica)) tell(n, topic, p->number, -1);
 }
@@ -321,7 +374,7 @@ static void answer_member(const cnk_nodes *n, const cnk_asked *asked, int code, 
     cnk_writer w;
     cnk_writer_fixed(&w, bytes, sizeof bytes);
     cnk_write_u8(&w, member);
-    if (copy_bytes > SMALL_BYTES) cnk_write_le64(&w, copy_bytes);
+    if (copy_bytes > CNK_SNAPSHOT_SMALL_BYTES) cnk_write_le64(&w, copy_bytes);
     cnk_cluster_answer(n->cluster, asked, code, &w);
 }
 
@@ -534,6 +587,7 @@ static void on_due(cnk_deadline *deadline) {
 
 void cnk_controller_reassign_open(cnk_nodes *n) {
     n->controller->members.fire = on_due;
+    n->controller->news.due.fire = propose_news;
     n->controller->acknowledged = answer_producers;
     again(n);
 }

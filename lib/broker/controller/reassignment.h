@@ -16,5 +16,7 @@ int cnk_controller_reassign_dismiss(cnk_nodes *nodes, const cnk_asked *asked, cn
 /* Takes a leader's report of a partition's new replicas for the metadata, and answers. Returns 0, or EPROTO without an
  * answer. */
 int cnk_controller_reassign_moved(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
+/* Frees the news of moves that has not been proposed. */
+void cnk_controller_reassign_forget_news(cnk_nodes *nodes);
 
 #endif

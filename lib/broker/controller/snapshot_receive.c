@@ -34,7 +34,9 @@
 #include "replication/cluster/memory.h"
 #include "storage/record/batch.h"
 
-enum { COPIES_MAX = 4, TAKE_ROWS = 16384, PACK_ROWS = 90000 };
+/* The copies of a node divide its memory in shares: one for each CNK_SNAPSHOT_SMALL_BYTES, and at most a quarter of all. */
+enum { SHARES_MAX = 128, LARGE_COPIES_MAX = 4 };
+enum { TAKE_ROWS = 16384, PACK_ROWS = 90000 };
 #define TAKE_BYTES (((size_t)4 << 20) >> cnk_snapshot_shift)
 #define PACK_BYTES ((UINT64_C(128) << 20) >> cnk_snapshot_shift)
 #define LEADERLESS_LOOKS_MAX 100u
@@ -55,6 +57,7 @@ typedef struct copy {
     cnk_partition *p; /* NULL: gone */
     uint64_t stream, name;
     copy_stage stage;
+    size_t shares;
     cnk_cluster_call call;
     uint64_t asked_ns;
     uint64_t moved_ns; /* of the last entries */
@@ -93,17 +96,14 @@ static void move_to(copy *c, copy_stage to) {
     c->stage = to;
 }
 
-static copy *find(const cnk_nodes *n, uint64_t stream) {
-    CNK_LIST_EACH (node, &n->controller->copies)
-        if (CNK_CONTAINER(node, copy, node)->stream == stream) return CNK_CONTAINER(node, copy, node);
-    return NULL;
-}
+static copy *find(const cnk_nodes *n, uint64_t stream) { return cnk_map_get(&n->controller->copies_by_stream, stream); }
 
 /* Whoever wants the partition asks again. */
 static void end(copy *c, bool whole) {
     if (c->name != 0 && !whole) cnk_replica_copy_dropped(cnk_nodes_shard(c->nodes)->replicas, c->name);
     cnk_list_remove(&c->node);
-    atomic_fetch_sub(&cnk_controller_shared(c->nodes)->copies, 1);
+    cnk_map_remove(&c->nodes->controller->copies_by_stream, c->stream);
+    atomic_fetch_sub(&cnk_controller_shared(c->nodes)->copies, c->shares);
     cnk_free(c->state);
     cnk_controller_fetch_free(&c->source);
     cnk_tier_entries_free(&c->got);
@@ -126,6 +126,7 @@ void cnk_controller_snapshots_free(cnk_nodes *n) {
         c->name = 0;
         end(c, false);
     }
+    cnk_map_free(&n->controller->copies_by_stream);
     cnk_map_free(&n->controller->retired);
 }
 
@@ -143,6 +144,7 @@ int cnk_controller_snapshot_forget(const cnk_partition *p) {
     copy *c = find(n, p->stream);
     if (c == NULL) return 0;
     c->p = NULL;
+    cnk_map_remove(&n->controller->copies_by_stream, c->stream);
     c->stream = 0;
     give_up(c);
     return 0;
@@ -437,21 +439,37 @@ static void look_at(copy *c) {
     }
 }
 
-/* NULL: not now. */
-static copy *copy_new(cnk_partition *p, int32_t from) {
+/* A share must hold two small partitions, so a memory budget may allow fewer. */
+static size_t shares_of_node(const cnk_nodes *n) {
+    const uint64_t fit = cnk_cluster_catch_up_bytes(n->cluster) / 2 / CNK_SNAPSHOT_SMALL_BYTES;
+    return fit > SHARES_MAX ? SHARES_MAX : fit < LARGE_COPIES_MAX ? LARGE_COPIES_MAX : (size_t)fit;
+}
+
+/* `bytes`: the partition's size; 0: small, or not asked for yet. NULL: not now. */
+static copy *copy_new(cnk_partition *p, int32_t from, uint64_t bytes) {
     cnk_nodes *n = p->shard->nodes;
-    atomic_size_t *copies = &cnk_controller_shared(n)->copies;
-    copy *c = atomic_fetch_add(copies, 1) < COPIES_MAX ? cnk_calloc(1, sizeof *c) : NULL;
+    const size_t all = shares_of_node(n), most = all / LARGE_COPIES_MAX;
+    const size_t shares =
+        bytes / CNK_SNAPSHOT_SMALL_BYTES < most ? (size_t)(bytes / CNK_SNAPSHOT_SMALL_BYTES) + 1 : most;
+
+    atomic_size_t *taken = &cnk_controller_shared(n)->copies;
+    copy *c = atomic_fetch_add(taken, shares) + shares <= all ? cnk_calloc(1, sizeof *c) : NULL;
+    if (c && cnk_map_put(&n->controller->copies_by_stream, p->stream, c) != 0) {
+        cnk_free(c);
+        c = NULL;
+    }
     if (c == NULL) {
-        atomic_fetch_sub(copies, 1);
+        atomic_fetch_sub(taken, shares);
         return NULL;
     }
+
+    c->shares = shares;
     c->nodes = n;
     c->p = p;
     c->stream = p->stream;
     c->moved_ns = cnk_shard_now_ns(p->shard);
     c->source = (cnk_snapshot_fetch){.nodes = n, .stream = p->stream, .from = from, .answered = on_answered};
-    c->source.memory_bytes = cnk_cluster_catch_up_bytes(n->cluster) / COPIES_MAX / 2;
+    c->source.memory_bytes = cnk_cluster_catch_up_bytes(n->cluster) / all / 2 * shares;
     cnk_writer_growing(&c->got.bytes, 0);
     cnk_writer_growing(&c->taken.bytes, 0);
     cnk_list_push_back(&n->controller->copies, &c->node);
@@ -469,7 +487,7 @@ int cnk_controller_snapshot_install(cnk_partition *p) {
     if (c) look_at(c);
     const int32_t leader = cnk_leader_of(p->leader).id;
     if (find(n, p->stream) || leader < 0 || !cnk_cluster_up(n->cluster, leader)) return CHRONIK_EAGAIN;
-    c = copy_new(p, leader);
+    c = copy_new(p, leader, p->copy_bytes);
     if (c) join(c, leader);
     return CHRONIK_EAGAIN;
 }
@@ -510,7 +528,7 @@ int cnk_controller_snapshot_renew(cnk_partition *p) {
     if (c == NULL && p->renew_from < 0) return CHRONIK_ECANCELED;
     if (c) {
         look_at(c);
-    } else if ((c = copy_new(p, p->renew_from)) != NULL) {
+    } else if ((c = copy_new(p, p->renew_from, UINT64_MAX)) != NULL) {
         p->renew_from = -1;
         ask_state(c);
     }

@@ -5,6 +5,8 @@
 
 #include "broker/shard/peers.h"
 
+#define CNK_SNAPSHOT_SMALL_BYTES (256u << 10) /* a leader tells a joining node the size of a larger partition */
+
 /* Advances the copy with which a partition's replica has to begin. Returns 0 once the replica exists, and EAGAIN until
  * then. */
 int cnk_controller_snapshot_install(cnk_partition *p);

@@ -274,6 +274,10 @@ void cnk_replica_unreachable(cnk_replica *r, uint64_t member) {
     (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_UNREACHABLE, .peer = member});
 }
 
+void cnk_replica_silent(cnk_replica *r, uint64_t member) {
+    (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_SILENT, .peer = member});
+}
+
 static void tell_range(cnk_list *groups, cnk_range range, chronik_raft_event_type type, uint64_t member,
                        bool (*wants)(const cnk_replica *replica, uint64_t member)) {
     cnk_list rest, *node;

@@ -185,6 +185,8 @@ int cnk_replica_receive(cnk_replica *replica, const chronik_raft_message *messag
 void cnk_replica_stamp(const cnk_replica *replica, chronik_raft_message *message);
 /* What was sent to the member may be lost. */
 void cnk_replica_unreachable(cnk_replica *replica, uint64_t member);
+/* Lets the leader's group sleep without the member, until that is heard again. */
+void cnk_replica_silent(cnk_replica *replica, uint64_t member);
 void cnk_replica_shard_unreachable(cnk_replica_shard *shard, uint64_t member); /* of every group */
 /* The member's process has ended: where it led, somebody else soon stands for election. */
 void cnk_replica_shard_gone(cnk_replica_shard *shard, uint64_t member);
