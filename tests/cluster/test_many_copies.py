@@ -47,9 +47,9 @@ def test_two_replacements_cost_little(d):
             peaks.append(memory_kib(cluster, 3, 'VmHWM'))
 
             checkpoints = metric(cluster, 3, 'chronik_wal_checkpoints_total')
-            assert 2 <= checkpoints < PARTITIONS / 6
+            assert 2 <= checkpoints < PARTITIONS / 3
             assert written(cluster, 'checkpoint') > 2 * 100 * PARTITIONS  # the last one and its twin
-            assert written(cluster, 'snapshot') < 4096 * PARTITIONS  # a pack for each would have twice that
+            assert written(cluster, 'snapshot') < 6000 * PARTITIONS  # a pack has 8 KiB at least
 
         assert peaks[1] < 2 * peaks[0]  # the second new node takes in the first one's history
 

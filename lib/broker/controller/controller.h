@@ -166,6 +166,7 @@ typedef struct cnk_controller {
         cnk_deadline due;
     } news;
     cnk_map copies_by_stream; /* snapshot_receive.c: those of `copies` that have a partition */
+    size_t extra_copies;      /* that may run at a time, since the last ones were quick */
 } cnk_controller;
 
 /* Returns the state that the controllers of all shards share. Any thread. */

@@ -39,6 +39,7 @@ enum { SHARES_MAX = 128, LARGE_COPIES_MAX = 4 };
 enum { TAKE_ROWS = 16384, PACK_ROWS = 90000 };
 #define TAKE_BYTES (((size_t)4 << 20) >> cnk_snapshot_shift)
 #define PACK_BYTES ((UINT64_C(128) << 20) >> cnk_snapshot_shift)
+#define QUICK_NS UINT64_C(1000000000) /* of a whole copy */
 #define LEADERLESS_LOOKS_MAX 100u
 #define STALLED_NS UINT64_C(60000000000) /* without an entry; then it is a problem */
 
@@ -59,7 +60,7 @@ typedef struct copy {
     copy_stage stage;
     size_t shares;
     cnk_cluster_call call;
-    uint64_t asked_ns;
+    uint64_t begun_ns, asked_ns;
     uint64_t moved_ns; /* of the last entries */
     uint32_t leaderless_looks;
     cnk_snapshot_fetch source; /* has the leader and its term */
@@ -179,6 +180,15 @@ static void call_failed(copy *c) {
 
 /* ---- the replica ---------------------------------------------------------------------------------------------------------- */
 
+/* A quick copy allows one more at a time, and a slow one halves these. So a slow link or a throttled leader gets no long queue. */
+static void adapt(const copy *c) {
+    size_t *extra = &c->nodes->controller->extra_copies;
+    if (cnk_shard_now_ns(cnk_nodes_shard(c->nodes)) - c->begun_ns > QUICK_NS)
+        *extra /= 2;
+    else if (*extra < SHARES_MAX)
+        ++*extra;
+}
+
 static void create(copy *c) {
     cnk_partition *p = c->p;
     const cnk_wal_stream *retired = cnk_map_get(&c->nodes->controller->retired, p->stream);
@@ -198,6 +208,7 @@ static void create(copy *c) {
                          why.text[0] ? why.text : chronik_strerror(rc));
     /* The retired replica does not vote, so there may be no leader to give another copy. */
     if (retired && (rc == CHRONIK_EAGAIN || rc == CHRONIK_ENOSPC || rc == CHRONIK_ENOMEM)) return;
+    adapt(c);
     end(c, rc == 0);
 }
 
@@ -448,6 +459,8 @@ static size_t shares_of_node(const cnk_nodes *n) {
 /* `bytes`: the partition's size; 0: small, or not asked for yet. NULL: not now. */
 static copy *copy_new(cnk_partition *p, int32_t from, uint64_t bytes) {
     cnk_nodes *n = p->shard->nodes;
+    if (n->controller->copies_by_stream.count >= LARGE_COPIES_MAX + n->controller->extra_copies) return NULL;
+
     const size_t all = shares_of_node(n), most = all / LARGE_COPIES_MAX;
     const size_t shares =
         bytes / CNK_SNAPSHOT_SMALL_BYTES < most ? (size_t)(bytes / CNK_SNAPSHOT_SMALL_BYTES) + 1 : most;
@@ -467,7 +480,7 @@ static copy *copy_new(cnk_partition *p, int32_t from, uint64_t bytes) {
     c->nodes = n;
     c->p = p;
     c->stream = p->stream;
-    c->moved_ns = cnk_shard_now_ns(p->shard);
+    c->begun_ns = c->moved_ns = cnk_shard_now_ns(p->shard);
     c->source = (cnk_snapshot_fetch){.nodes = n, .stream = p->stream, .from = from, .answered = on_answered};
     c->source.memory_bytes = cnk_cluster_catch_up_bytes(n->cluster) / all / 2 * shares;
     cnk_writer_growing(&c->got.bytes, 0);
