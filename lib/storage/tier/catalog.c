@@ -424,7 +424,25 @@ static bool pack_is_open(cnk_tier *t, const cnk_pack *pack) {
     return open;
 }
 
-int cnk_tier_pack_load(cnk_tier *t, cnk_pack *pack, chronik_error *err) {
+/* The directory of thousands of sections has megabytes, so other readers wait while one reads it. They poll, because the io has no way
+ * to wait for another job. */
+static void wait_for_loader(cnk_tier *t, const cnk_pack *pack) {
+    enum { LONG_BYTES = 64 << 10, POLL_NS = 1000000, POLLS_MAX = 1000 };
+    if (pack->directory_len <= LONG_BYTES || !t->options.sleep) return;
+
+    for (uint32_t polls = 0; polls < POLLS_MAX; polls++) {
+        cnk_tier_lock(t);
+        tier_pack *p = pack->file ? NULL : pack->owner;
+        const bool waits = p && p->is_loading;
+        if (p) p->is_loading = true;
+        cnk_tier_unlock(t);
+
+        if (!waits) return;
+        t->options.sleep(t->io, POLL_NS);
+    }
+}
+
+static int load(cnk_tier *t, cnk_pack *pack, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
     cnk_pack *opened = NULL;
     if (pack_is_open(t, pack)) return 0;
@@ -454,6 +472,16 @@ int cnk_tier_pack_load(cnk_tier *t, cnk_pack *pack, chronik_error *err) {
         cnk_tier_pack_spoilt(t, pack, &why);
     }
     return rc ? cnk_error_because(err, rc, &why) : 0;
+}
+
+int cnk_tier_pack_load(cnk_tier *t, cnk_pack *pack, chronik_error *err) {
+    wait_for_loader(t, pack);
+    const int rc = load(t, pack, err);
+
+    cnk_tier_lock(t);
+    if (pack->owner) ((tier_pack *)pack->owner)->is_loading = false;
+    cnk_tier_unlock(t);
+    return rc;
 }
 
 void cnk_tier_catalog_free(cnk_tier *t) {

@@ -72,6 +72,7 @@ typedef struct tier_pack {
     bool suspect;             /* it may have bytes of deleted records, and is to be written anew: erase.c */
     bool has_failed;          /* a job has met an I/O error in reading it; after a second one it is spoilt */
     bool has_failed_deletion;
+    bool is_loading;         /* a thread reads its long directory */
     bool spoilt;             /* damaged, which has been told: neither thinned out, merged nor deleted */
     bool far;                /* a segment: in a tier_stored, not in tier->packs */
     bool checked, committed; /* of a segment: the last look has found it; it is one for good */
