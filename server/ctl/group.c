@@ -212,11 +212,11 @@ int ctl_group_list(const ctl *c) {
     for (int i = 0; i < count; i++) {
         int64_t lag = 0;
         note_commits_beyond(groups[i].name, &own[i]);
-        ctl_lag_note_gaps(groups[i].name, &own[i]);
+        ctl_lag_note_parts(groups[i].name, &own[i]);
         bool known = true;
         for (int k = 0; k < own[i].count; k++) {
             known &= !ctl_spot_is_missing(&own[i].spots[k]);
-            lag += ctl_lag_of(&own[i].spots[k]);
+            lag += ctl_lag_of(&own[i].spots[k]).total;
         }
         ctl_cell(t, "%s", groups[i].name);
         ctl_cell(t, "%s", groups[i].state);
@@ -274,7 +274,7 @@ static void print_places(const ctl_group *g, const ctl_spots *own, bool ages) {
         ctl_cell_number(t, true, s->partition);
         ctl_cell_number(t, s->at >= 0, s->at);
         ctl_cell_number(t, !s->error, s->end);
-        ctl_cell_number(t, !s->error && s->at >= 0, ctl_lag_of(s));
+        ctl_cell_number(t, !s->error && s->at >= 0, ctl_lag_of(s).total);
         if (ages) ctl_cell_age(t, !s->error && s->at >= 0 ? s->answer : -1);
         if (g->share) continue;
         ctl_cell(t, "%s", r ? r->client : "");
@@ -314,7 +314,7 @@ int ctl_group_describe(const ctl *c) {
         missing |= ctl_spots_note_missing(own.spots, own.count);
         missing |= note_lost_states(&own);
         note_commits_beyond(g.name, &own);
-        ctl_lag_note_gaps(g.name, &own);
+        ctl_lag_note_parts(g.name, &own);
         if (more) ctl_lag_find_ages(&own);
         const char *cause = explains ? ctl_lag_cause(c, g.name) : NULL;
         if (more && !cause) ctl_note("the cause of the lag is missing; it needs access to chronikd's HTTP port");

@@ -83,10 +83,10 @@ void ctl_lag_find_ages(const ctl_spots *own) {
     free(behind.spots);
 }
 
-int64_t ctl_lag_of(const ctl_spot *s) {
-    if (s->error || s->at < 0) return 0;
-    if (s->topic_id && s->lag >= 0) return s->lag;
-    return s->end > s->at ? s->end - s->at : 0;
+cnk_lag ctl_lag_of(const ctl_spot *s) {
+    if (s->error || s->at < 0) return (cnk_lag){0};
+    if (s->topic_id && s->lag >= 0) return (cnk_lag){.total = s->lag};
+    return cnk_lag_of(s->at, s->start, s->end);
 }
 
 /* Counts the skipped offsets from `start` on. Reads at the distance of a leap meet each leap once. */
@@ -110,29 +110,34 @@ static void ask_gaps(int32_t node, const ctl_spots *own) {
 }
 
 /* A commit from before the recovery may lie a little way into its leap. */
-void ctl_lag_note_gaps(const char *group, const ctl_spots *own) {
+void ctl_lag_note_parts(const char *group, const ctl_spots *own) {
     ctl_spots far = {0};
-    int64_t lag = 0, gap = 0;
+    cnk_lag sum = {0};
     for (int i = 0; i < own->count; i++) {
         ctl_spot s = own->spots[i];
-        s.lag = ctl_lag_of(&s);
+        const cnk_lag lag = ctl_lag_of(&s);
+        s.lag = cnk_lag_readable(lag);
         s.answer = 0;
         if (s.at > s.start) s.start = s.at;
 
-        lag += s.lag;
+        sum = cnk_lag_sum(sum, lag);
         if (s.lag > CNK_OFFSET_GAP / 2) ctl_spots_add(&far, s);
     }
+
+    if (sum.deleted > 0)
+        ctl_note("group %s: %" PRId64 " of its lag is deleted, and cannot be read", group, sum.deleted);
     if (far.count == 0) return;
 
     ctl_sort(far.spots, far.count, sizeof *far.spots, ctl_spot_compare);
     ctl_ask_leaders(ask_gaps, far.spots, far.count, CTL_LOOKS);
-    for (const ctl_spot *s = far.spots; s < far.spots + far.count; s++) gap += s->answer < s->lag ? s->answer : s->lag;
+    for (const ctl_spot *s = far.spots; s < far.spots + far.count; s++)
+        sum.skipped += s->answer < s->lag ? s->answer : s->lag;
     free(far.spots);
 
-    if (gap > 0)
+    if (sum.skipped > 0)
         ctl_note("group %s: %" PRId64
                  " of its lag is a gap without records, which a recovery has left; the rest is %" PRId64,
-                 group, gap, lag - gap);
+                 group, sum.skipped, cnk_lag_readable(sum));
 }
 
 /* The node's counts are differences of offsets, and an offset may hold a marker, an aborted record, or nothing. */

@@ -12,12 +12,13 @@
 
 /* A partition with 1,000 messages of which so many have been read, the last commit so long ago. */
 static page_offset part(int32_t partition, int64_t read, int64_t ago_ms, bool waits) {
-    return (page_offset){.topic = TOPIC,
-                         .partition = partition,
-                         .offset = read,
-                         .at_ms = NOW - ago_ms,
-                         .end = 1000,
-                         .stable = 1000,
+    return (page_offset){.base = {.topic = TOPIC,
+                                  .partition = partition,
+                                  .commit = read,
+                                  .commit_ms = NOW - ago_ms,
+                                  .end = 1000,
+                                  .stable = 1000,
+                                  .lag = cnk_lag_of(read, 0, 1000)},
                          .member = 1,
                          .waits = waits};
 }
@@ -47,6 +48,24 @@ START_TEST(nobody) {
 }
 END_TEST
 
+START_TEST(deleted_offsets) {
+    static const int64_t cases[][5] = {/* commit, start, end; lag, deleted */
+                                       {10, 60, 100, 90, 50}, {60, 60, 100, 40, 0}, {70, 60, 100, 30, 0},
+                                       {-1, 60, 100, 40, 0},  {120, 60, 100, 0, 0}, {10, 100, 100, 90, 90},
+                                       {10, -1, -1, 0, 0}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const cnk_lag lag = cnk_lag_of(cases[i][0], cases[i][1], cases[i][2]);
+        ck_assert_int_eq(lag.total, cases[i][3]);
+        ck_assert_int_eq(lag.deleted, cases[i][4]);
+    }
+
+    page_offset row = part(0, 10, 5000, false);
+    row.base.lag = cnk_lag_of(10, 1000, 1000);
+    expect(say(&row, 1, 0, unknown), "Nobody is in the group.",
+           "No messages are waiting. The lag includes 990 deleted offsets.", NULL);
+}
+END_TEST
+
 START_TEST(it_settles) {
     const lag_view v = {.members = 2, .now_ms = NOW, .settles = true};
     lag_says says;
@@ -72,7 +91,7 @@ END_TEST
 
 START_TEST(an_open_transaction) {
     page_offset rows[] = {part(0, 900, 60000, true), part(1, 1000, 100, false)};
-    rows[0].stable = 900;
+    rows[0].base.stable = 900;
     expect(say(rows, 2, 2, unknown), "An open transaction holds it back.",
            "100 messages in partition 0 can be read once a producer has ended its transaction.", &rows[0]);
 }
@@ -92,7 +111,7 @@ START_TEST(speed) {
            &rows[2]);
     rates.read = 20100;
     rates.made = 100;
-    rows[2].offset = -100000; /* below the start, which counts */
+    rows[2] = part(2, -1, 1000, true); /* without a commit, the start counts */
     expect(say(rows, 3, 3, rates), "It catches up.",
            "It reads 2,010 a second, and 10 are produced. Done in about 1 second.", &rows[2]);
     rows[0] = part(0, 1000, 1000, false);
@@ -122,8 +141,8 @@ START_TEST(rates) {
     cnk_console_lag_rates(&all, "billing", &v);
     ck_assert(!v.rates.known);
     v.now_ms += 9000;
-    rows[0].offset += 50;
-    rows[1].end += 300;
+    rows[0].base.commit += 50;
+    rows[1].base.end += 300;
     cnk_console_lag_rates(&all, "billing", &v);
     ck_assert(v.rates.known);
     ck_assert_int_eq(v.rates.ms, 10000);
@@ -139,12 +158,12 @@ START_TEST(rates) {
     v.now_ms += 100000; /* nobody has looked for long */
     cnk_console_lag_rates(&all, "billing", &v);
     ck_assert(!v.rates.known);
-    rows[0].offset = -1; /* nothing has been committed yet */
+    rows[0].base.commit = -1; /* nothing has been committed yet */
     cnk_console_lag_rates(&all, "fresh", &v);
-    ck_assert_int_eq(rows[0].at_ms, v.now_ms);
+    ck_assert_int_eq(rows[0].base.commit_ms, v.now_ms);
     v.now_ms += 30000;
     cnk_console_lag_rates(&all, "fresh", &v);
-    ck_assert_int_eq(rows[0].at_ms, v.now_ms - 30000);
+    ck_assert_int_eq(rows[0].base.commit_ms, v.now_ms - 30000);
     for (int i = 0; i < 3 * LAG_GROUPS_MAX; i++) {
         snprintf(name, sizeof name, "g%d", i);
         v.now_ms++;
@@ -164,6 +183,7 @@ int main(void) {
     Suite *suite = suite_create("lag");
     TCase *tc = tcase_create("all");
     tcase_add_test(tc, nobody);
+    tcase_add_test(tc, deleted_offsets);
     tcase_add_test(tc, it_settles);
     tcase_add_test(tc, one_partition_stands_still);
     tcase_add_test(tc, an_open_transaction);

@@ -3,7 +3,7 @@
 #ifndef CNK_CONSOLE_CONSOLE_H
 #define CNK_CONSOLE_CONSOLE_H
 
-#include "broker/delivery/op_share.h"
+#include "broker/service/lag_survey.h"
 #include "node/api/missing.h"
 #include "node/runtime/caller.h"
 #include "node/runtime/runtime.h"
@@ -60,46 +60,29 @@ static inline bool cnk_console_is_wanted(const page_ask *ask) {
 }
 
 typedef struct page_offset {
-    size_t group; /* its group's index, if there are several */
-    cnk_text topic;
-    int32_t partition;
-    int64_t offset, at_ms;         /* committed; -1: nothing is */
-    int64_t start, end, stable;    /* of the partition; end -1: not known */
-    int64_t skipped;               /* offsets of its lag that a recovery has skipped */
-    size_t member;                 /* the number of its reader, from 1; 0: none */
-    bool missing;                  /* its leader did not answer */
-    bool waits;                    /* a message that has not just come */
-    int64_t made;                  /* messages since an earlier look */
-    bool revoking;                 /* its member has to give it up */
-    const cnk_share_counts *queue; /* of a share group; else NULL */
-    cnk_text metadata;             /* of the commit, if one group is asked for */
+    cnk_group_lag base;
+    size_t group;  /* its group's index, if there are several */
+    size_t member; /* the number of its reader, from 1; 0: none */
+    bool missing;  /* its leader did not answer */
+    bool waits;    /* a message that has not just come */
+    bool revoking; /* its member has to give it up */
+    int64_t made;  /* messages since an earlier look */
 } page_offset;
 
-typedef struct page_offsets {
-    page_offset *at;
-    size_t count, capacity;
-    bool cut; /* some had no room */
-} page_offsets;
-
-/* Returns the committed offset, or the partition's start if that is greater. */
-static inline int64_t cnk_console_next(const page_offset *o) { return o->offset < o->start ? o->start : o->offset; }
-/* Returns the group's lag in the partition: the offsets from there to the end, or a share group's own count. */
-static inline int64_t cnk_console_lag(const page_offset *o) {
-    if (o->queue) return o->queue->lag;
-    return o->end > cnk_console_next(o) ? o->end - cnk_console_next(o) : 0;
-}
-/* Returns the lag without the offsets that a recovery has skipped. */
-static inline int64_t cnk_console_unread(const page_offset *o) { return cnk_console_lag(o) - o->skipped; }
+/* Returns the lag without the offsets that are deleted, or that a recovery has skipped. */
+static inline int64_t cnk_console_unread(const page_offset *o) { return cnk_lag_readable(o->base.lag); }
 /* Returns whether the committed offset lies behind the partition's known end. */
 static inline bool cnk_console_is_beyond_end(const page_offset *o) {
-    return !o->queue && !o->missing && o->end >= 0 && o->offset > o->end;
+    return !o->base.queue && !o->missing && o->base.end >= 0 && o->base.commit > o->base.end;
 }
 /* Returns whether the partition has neither a commit nor a reader. Then auto.offset.reset decides whether the messages
  * will be read. So sums keep them apart. */
-static inline bool cnk_console_is_uncommitted(const page_offset *o) { return !o->queue && o->offset < 0 && !o->member; }
+static inline bool cnk_console_is_uncommitted(const page_offset *o) {
+    return !o->base.queue && o->base.commit < 0 && !o->member;
+}
 
 typedef struct page_lag {
-    int64_t lag, skipped;                      /* skipped: a part of the lag */
+    cnk_lag lag;
     int64_t uncommitted, uncommitted_messages; /* partitions with messages that `lag` lacks */
 } page_lag;
 
@@ -109,8 +92,7 @@ static inline void cnk_console_lag_add(page_lag *sum, const page_offset *o) {
         sum->uncommitted_messages += cnk_console_unread(o);
         sum->uncommitted += cnk_console_unread(o) > 0;
     } else {
-        sum->lag += cnk_console_lag(o);
-        sum->skipped += o->skipped;
+        sum->lag = cnk_lag_sum(sum->lag, o->base.lag);
     }
 }
 

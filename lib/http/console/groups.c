@@ -8,7 +8,7 @@
  * "beyond_end" is true if that offset lies beyond the partition's end.
  * With members=true, "members" is their number, or null if the coordinator did not tell it.
  *
- *     LIST of each partition ─► OFFSET_FETCH of each group ─► DESCRIBE, for the members ─► the partitions' ends
+ *     LIST of each partition ─► each group's commits ─► DESCRIBE, for the members ─► the partitions' ends
  *
  * Owner: shard 0's thread. */
 #include "http/console/groups.h"
@@ -41,14 +41,12 @@ typedef struct group_row {
 } group_row;
 
 typedef struct groups_state {
-    cnk_group_call op;
+    page_survey survey;
     cnk_group_list list;
-    cnk_queue_survey queue;
-    bool starting; /* a survey is being started, and has not answered */
     int32_t missing;
     group_row *groups;
     size_t count, capacity, at; /* at: the next to be asked for */
-    page_offsets offsets;
+    size_t taken;               /* rows that have their group */
     int error;
 } groups_state;
 
@@ -56,8 +54,8 @@ typedef struct groups_state {
 
 static int by_lag(const void *a, const void *b) {
     const group_row *x = a, *y = b;
-    const int64_t x_lag = x->sum.lag - x->sum.skipped + x->sum.uncommitted_messages;
-    const int64_t y_lag = y->sum.lag - y->sum.skipped + y->sum.uncommitted_messages;
+    const int64_t x_lag = cnk_lag_readable(x->sum.lag) + x->sum.uncommitted_messages;
+    const int64_t y_lag = cnk_lag_readable(y->sum.lag) + y->sum.uncommitted_messages;
     if (x_lag != y_lag) return x_lag > y_lag ? -1 : 1;
     const size_t len = x->name.len < y->name.len ? x->name.len : y->name.len;
     const int names = len ? memcmp(x->name.p, y->name.p, len) : 0;
@@ -65,15 +63,16 @@ static int by_lag(const void *a, const void *b) {
 }
 
 static void count(groups_state *s) {
-    for (size_t i = 0; i < s->offsets.count; i++) {
-        const page_offset *o = &s->offsets.at[i];
+    const page_offset *rows = s->survey.lag.rows;
+    for (size_t i = 0; i < s->survey.lag.count; i++) {
+        const page_offset *o = &rows[i];
         group_row *g = &s->groups[o->group];
         const int64_t lag = cnk_console_is_uncommitted(o) ? 0 : cnk_console_unread(o);
         cnk_console_lag_add(&g->sum, o);
         g->missing |= o->missing;
-        g->offset = o->offset;
+        g->offset = o->base.commit;
         g->beyond_end = cnk_console_is_beyond_end(o);
-        if (lag > 0 && (g->since_ms < 0 || o->at_ms < g->since_ms)) g->since_ms = o->at_ms;
+        if (lag > 0 && (g->since_ms < 0 || o->base.commit_ms < g->since_ms)) g->since_ms = o->base.commit_ms;
     }
 }
 
@@ -114,14 +113,15 @@ static void put_answer(page_ask *ask) {
 
 static void record(page_ask *ask) {
     const groups_state *s = ask->state;
-    for (size_t i = 0; i < s->offsets.count; i++) {
-        const page_offset *o = &s->offsets.at[i];
+    const page_offset *rows = s->survey.lag.rows;
+    for (size_t i = 0; i < s->survey.lag.count; i++) {
+        const page_offset *o = &rows[i];
         if (cnk_console_is_uncommitted(o)) continue;
         const cnk_text group = s->groups[o->group].name;
-        const int64_t lag = o->missing ? HISTORY_UNKNOWN : cnk_console_lag(o);
-        cnk_console_history_add(ask->history, HISTORY_LAG, group, o->topic, lag);
-        cnk_console_history_add(ask->history, HISTORY_NEXT, group, o->topic,
-                                lag < 0 || o->end < lag ? HISTORY_UNKNOWN : o->end - lag);
+        const int64_t lag = o->missing ? HISTORY_UNKNOWN : o->base.lag.total;
+        cnk_console_history_add(ask->history, HISTORY_LAG, group, o->base.topic, lag);
+        cnk_console_history_add(ask->history, HISTORY_NEXT, group, o->base.topic,
+                                lag < 0 || o->base.end < lag ? HISTORY_UNKNOWN : o->base.end - lag);
     }
     ask->done(ask);
 }
@@ -165,104 +165,80 @@ static void skip_coordinator(page_ask *ask, int error, int32_t node) {
     while (s->at < s->count && s->groups[s->at].list == list) s->groups[s->at++].missing = true;
 }
 
-static void take(page_ask *ask) {
-    groups_state *s = ask->state;
-    if (s->op.call.head.error) {
-        skip_coordinator(ask, s->op.call.head.error, s->op.node);
-    } else {
-        s->error = cnk_console_offsets_take(ask, &s->offsets, &s->op.call, s->at);
-        s->groups[s->at++].missing = s->offsets.cut;
-    }
-    cnk_broker_group_end(&s->op);
-}
-
-static void go_on(page_ask *ask);
-
-static void answered(cnk_group_call *op) {
-    take(op->arg);
-    go_on(op->arg);
-}
-
-static void surveyed(cnk_queue_survey *queue) {
-    page_ask *ask = queue->arg;
-    groups_state *s = ask->state;
-    if (queue->error && queue->error != CHRONIK_EGROUPNOTFOUND)
-        skip_coordinator(ask, queue->error, s->groups[s->at].list->node);
-    else
-        s->error = cnk_console_queue_take(ask, &s->offsets, queue, s->at++);
-    if (s->starting)
-        s->starting = false;
-    else
-        go_on(ask);
-}
-
-/* True: the answer comes later. */
-static bool survey(page_ask *ask) {
-    groups_state *s = ask->state;
-    cnk_console_queue_ask(ask, &s->queue, s->groups[s->at].name);
-    s->queue.done = surveyed;
-    s->queue.stored_only = s->starting = true;
-    cnk_client_queue_survey(&s->queue);
-    const bool later = s->starting;
-    s->starting = false;
-    return later;
-}
-
-/* After a failure no other group is asked, since each might wait as long. */
-static void take_members(groups_state *s) {
-    const int error = s->op.call.head.error;
-    if (!error) s->groups[s->at].members = (int64_t)s->op.call.member_count;
-    s->at = error && error != CHRONIK_EGROUPNOTFOUND ? s->count : s->at + 1;
-    cnk_broker_group_end(&s->op);
-}
-
-static void count_members(page_ask *ask);
-
-static void described(cnk_group_call *op) {
-    page_ask *ask = op->arg;
-    take_members(ask->state);
-    count_members(ask);
-}
-
-static void count_members(page_ask *ask) {
-    groups_state *s = ask->state;
-    while (ask->wants_members && cnk_console_is_wanted(ask) && s->at < s->count) {
-        const group_row *g = &s->groups[s->at];
-        if (g->members == 0 || g->missing || (ask->topic.p && g->partitions == 0)) {
-            s->at++;
-            continue;
-        }
-        s->op.done = described;
-        cnk_console_group_ask(ask, &s->op, CNK_GROUP_DESCRIBE, g->name);
-        const int rc = cnk_broker_group(cnk_console_shard(ask), &s->op);
-        if (rc == CNK_PENDING) return;
-        if (rc < 0) s->op.call.head.error = rc;
-        take_members(s);
-    }
-    cnk_console_offsets_ends(ask, &s->offsets, ask->history ? record : put_answer);
-}
-
-static void go_on(page_ask *ask) {
-    groups_state *s = ask->state;
-    while (!s->error && cnk_console_is_wanted(ask) && s->at < s->count) {
-        if (s->groups[s->at].type == CNK_GROUP_SHARE) {
-            if (survey(ask)) return;
-            continue;
-        }
-        s->op.done = answered;
-        cnk_console_group_ask(ask, &s->op, CNK_GROUP_OFFSET_FETCH, s->groups[s->at].name);
-        const int rc = cnk_broker_group(cnk_console_shard(ask), &s->op);
-        if (rc == CNK_PENDING) return;
-        if (rc < 0) s->op.call.head.error = rc;
-        take(ask);
-    }
-    if (s->error) {
+static void finish(groups_state *s, int error) {
+    page_ask *ask = s->survey.ask;
+    cnk_service_task_close(&s->survey.task);
+    if (error) {
         ask->status = 503;
         ask->done(ask);
-    } else {
-        for (size_t i = 0; i < s->offsets.count; i++) s->groups[s->offsets.at[i].group].partitions++;
+        return;
+    }
+
+    cnk_console_note_gaps(&s->survey);
+    (ask->history ? record : put_answer)(ask);
+}
+
+static void measured(cnk_service_task *task) { finish(cnk_console_survey_of(task), task->error); }
+
+static void count_members(groups_state *s);
+
+/* After a failure no other group is asked, since each might wait as long. */
+static void described(cnk_service_task *task) {
+    groups_state *s = cnk_console_survey_of(task);
+    if (!task->error) s->groups[s->at].members = (int64_t)s->survey.op.call.member_count;
+    s->at = task->error && task->error != CHRONIK_EGROUPNOTFOUND ? s->count : s->at + 1;
+    cnk_broker_group_end(&s->survey.op);
+    count_members(s);
+}
+
+static void count_members(groups_state *s) {
+    const page_ask *ask = s->survey.ask;
+    for (; ask->wants_members && cnk_console_is_wanted(ask) && s->at < s->count; s->at++) {
+        const group_row *g = &s->groups[s->at];
+        if (g->members == 0 || g->missing || (ask->topic.p && g->partitions == 0)) continue;
+
+        cnk_console_describe(&s->survey, g->name, described);
+        return;
+    }
+    cnk_service_lag_measure(&s->survey.task, &s->survey.lag, measured);
+}
+
+static void go_on(groups_state *s);
+
+/* The rows behind those of the earlier groups are this group's. */
+static void take_rows(groups_state *s) {
+    page_offset *rows = s->survey.lag.rows;
+    group_row *g = &s->groups[s->at];
+
+    g->partitions = s->survey.lag.count - s->taken;
+    g->missing = s->survey.lag.cut;
+    while (s->taken < s->survey.lag.count) rows[s->taken++].group = s->at;
+    s->at++;
+}
+
+static void surveyed(cnk_service_task *task) {
+    groups_state *s = cnk_console_survey_of(task);
+    if (task->error == CHRONIK_ENOMEM)
+        s->error = task->error;
+    else if (task->error && task->error != CHRONIK_EGROUPNOTFOUND)
+        skip_coordinator(s->survey.ask, task->error, s->survey.lag.coordinator);
+    else
+        take_rows(s);
+    go_on(s);
+}
+
+static void go_on(groups_state *s) {
+    page_survey *survey = &s->survey;
+
+    if (s->error) {
+        finish(s, s->error);
+    } else if (s->at == s->count || !cnk_console_is_wanted(survey->ask)) {
         s->at = 0;
-        count_members(ask);
+        count_members(s);
+    } else {
+        const group_row *g = &s->groups[s->at];
+        survey->lag.coordinator = g->list->node;
+        cnk_service_lag_add_group(&survey->task, &survey->lag, g->name, g->type, surveyed);
     }
 }
 
@@ -275,14 +251,15 @@ static void all_listed(cnk_group_list *list) {
             s->error = group_add(ask, op, &op->call.ret_groups[i]);
     }
     cnk_request_group_list_end(list);
-    go_on(ask);
+    go_on(s);
 }
 
 void cnk_console_groups(page_ask *ask) {
-    groups_state *s = ask->state = cnk_arena_alloc(&ask->arena, sizeof *s);
-    if (s) *s = (groups_state){.list = {.done = all_listed, .arg = ask}};
-    if (!s || cnk_request_group_list(cnk_console_shard(ask), cnk_console_step(ask), &ask->arena, &s->list) != 0) {
-        ask->status = 503;
-        ask->done(ask);
-    }
+    groups_state *s = cnk_console_survey_open(ask, sizeof *s);
+    if (!s) return;
+
+    s->survey.lag.queue.stored_only = true;
+    s->list = (cnk_group_list){.done = all_listed, .arg = ask};
+    const int rc = cnk_request_group_list(cnk_console_shard(ask), cnk_console_step(ask), &ask->arena, &s->list);
+    if (rc) finish(s, rc);
 }

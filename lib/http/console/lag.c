@@ -6,7 +6,7 @@
  *     it keeps up · one partition gets most of the messages · it reads less than is produced · it catches up
  *
  * Further sentences say what the sum lacks: commits beyond the end, partitions without a commit, and topics that the user may not describe.
- * The gap of a recovery counts in the lag, but not as messages.
+ * Deleted offsets and the gap of a recovery count in the lag, but not as messages.
  *
  * Rates need two looks. Samples of the last minute are kept for the groups that somebody looks at, LAG_GROUPS_MAX of them.
  *
@@ -63,17 +63,19 @@ static void put_span(lag_says *to, int64_t ms) {
 
 static void put_partition(lag_says *to, const lag_view *v, const page_offset *o) {
     if (v->several)
-        put(to, "%s/%" PRId32, o->topic.p, o->partition);
+        put(to, "%s/%" PRId32, o->base.topic.p, o->base.partition);
     else
-        put(to, "partition %" PRId32, o->partition);
+        put(to, "partition %" PRId32, o->base.partition);
 }
 
 /* ---- what is known ---------------------------------------------------------------------------------------------------- */
 
-static bool is_held(const page_offset *o) { return cnk_console_unread(o) > 0 && o->offset + o->skipped >= o->stable; }
+static bool is_held(const page_offset *o) {
+    return cnk_console_unread(o) > 0 && o->base.commit + o->base.lag.skipped >= o->base.stable;
+}
 
 static bool is_still(const lag_view *v, const page_offset *o) {
-    return !o->queue && o->waits && !is_held(o) && v->now_ms - o->at_ms > STILL_MS;
+    return !o->base.queue && o->waits && !is_held(o) && v->now_ms - o->base.commit_ms > STILL_MS;
 }
 
 static const page_offset *first_that(const lag_view *v, bool (*is)(const lag_view *v, const page_offset *o),
@@ -116,25 +118,27 @@ static bool is_revoking(const lag_view *v, const page_offset *o) {
 }
 static bool lacks_letters(const lag_view *v, const page_offset *o) {
     (void)v;
-    return o->queue && o->queue->letter_why.p;
+    return o->base.queue && o->base.queue->letter_why.p;
 }
 static bool stops_keys(const lag_view *v, const page_offset *o) {
     (void)v;
-    return o->queue && o->queue->stopped > 0;
+    return o->base.queue && o->base.queue->stopped > 0;
 }
 static bool is_failing(const lag_view *v, const page_offset *o) {
-    return v->members > 0 && o->queue && o->queue->failing_deliveries >= FAILING_DELIVERIES;
+    return v->members > 0 && o->base.queue && o->base.queue->failing_deliveries >= FAILING_DELIVERIES;
 }
 static bool is_full(const lag_view *v, const page_offset *o) {
-    return v->members > 0 && o->queue && o->queue->full && o->queue->waiting > 0;
+    return v->members > 0 && o->base.queue && o->base.queue->full && o->base.queue->waiting > 0;
 }
 static bool has_trouble(const lag_view *v, const page_offset *o) {
     (void)v;
-    return o->queue && o->queue->trouble.p && !o->queue->full;
+    return o->base.queue && o->base.queue->trouble.p && !o->base.queue->full;
 }
 
 /* A queue finishes messages out of order, so its start says little about its speed. */
-static int64_t progress(const page_offset *o) { return o->queue ? o->end - o->queue->lag : o->offset; }
+static int64_t progress(const page_offset *o) {
+    return o->base.queue ? o->base.end - o->base.queue->lag : o->base.commit;
+}
 
 /* ---- the sentences ---------------------------------------------------------------------------------------------------- */
 
@@ -142,7 +146,7 @@ static int64_t progress(const page_offset *o) { return o->queue ? o->end - o->qu
 static const page_offset *crowded(const lag_view *v, int64_t lag) {
     for (size_t i = 0; i < v->count && v->rates.known && v->count > 2; i++) {
         const page_offset *o = &v->rows[i];
-        if (!o->queue && o->made * 5 > v->rates.made * 3 && cnk_console_unread(o) * 2 > lag) return o;
+        if (!o->base.queue && o->made * 5 > v->rates.made * 3 && cnk_console_unread(o) * 2 > lag) return o;
     }
     return NULL;
 }
@@ -171,7 +175,7 @@ static void say_speed(lag_says *to, const lag_view *v, int64_t lag) {
     } else if (v->rates.read * 50 <= v->rates.made * 51) {
         to->title = "It reads less than is produced.";
         put_rates(to, v);
-        if (v->rows[0].queue)
+        if (v->rows[0].base.queue)
             put(to, "More members would help: they share the partitions.");
         else if (v->members < v->count)
             put(to, "More members would help: there are %zu for %zu partitions.", v->members, v->count);
@@ -197,7 +201,7 @@ static void say_still(lag_says *to, const lag_view *v, const page_offset *o, siz
         put_count(to, (int64_t)count, "partition");
     }
     put(to, count == 1 ? " has stood still for " : " have stood still for ");
-    put_span(to, v->now_ms - o->at_ms);
+    put_span(to, v->now_ms - o->base.commit_ms);
     put(to, count < v->count ? "; the others go on." : ".");
     put(to, count == 1 ? " Its member is in the group, but does not get past the message."
                        : " The members are there, but commit nothing.");
@@ -211,7 +215,7 @@ static bool say_by_type(lag_says *to, const lag_view *v) {
         to->title = "Dead letters cannot be written.";
         put(to, "In ");
         put_partition(to, v, o);
-        put(to, ", %s.", o->queue->letter_why.p);
+        put(to, ", %s.", o->base.queue->letter_why.p);
     } else if (v->lacks_topic) {
         to->title = "A topic of the application is missing.";
         put(to, "Or it has the wrong number of partitions. No task runs until then. The application's log names the "
@@ -222,31 +226,31 @@ static bool say_by_type(lag_says *to, const lag_view *v) {
         put_partition(to, v, o);
         put(to, " until this one polls again, or its max.poll.interval.ms ends.");
     } else if ((o = first_that(v, stops_keys, &count))) {
-        to->title = count == 1 && o->queue->stopped == 1 ? "A key is stopped." : "Keys are stopped.";
+        to->title = count == 1 && o->base.queue->stopped == 1 ? "A key is stopped." : "Keys are stopped.";
         put(to, "In ");
         put_partition(to, v, o);
-        put(to, ": %s", o->queue->trouble.p ? o->queue->trouble.p : "A job has failed for good.");
+        put(to, ": %s", o->base.queue->trouble.p ? o->base.queue->trouble.p : "A job has failed for good.");
     } else if ((o = first_that(v, is_failing, &count))) {
         to->title = "A message fails again and again.";
         to->failing = true;
-        put(to, "Offset %" PRId64 " of ", o->queue->failing_offset);
+        put(to, "Offset %" PRId64 " of ", o->base.queue->failing_offset);
         put_partition(to, v, o);
         put(to, " has been delivered %d times. It is given up at share.delivery.count.limit.",
-            o->queue->failing_deliveries);
+            o->base.queue->failing_deliveries);
     } else if ((o = first_that(v, is_full, &count))) {
-        const bool locks = o->queue->locked > o->queue->delayed + o->queue->archiving;
+        const bool locks = o->base.queue->locked > o->base.queue->delayed + o->base.queue->archiving;
         to->title = locks ? "All locks are taken." : "Too many messages are unfinished.";
-        put_count(to, o->queue->waiting, "message");
+        put_count(to, o->base.queue->waiting, "message");
         put(to, " in ");
         put_partition(to, v, o);
         put(to, " must wait until earlier ones are finished.%s",
             locks ? " Acknowledge sooner, or raise share.partition.max.record.locks." : "");
-        if (!locks && o->queue->trouble.p) put(to, " %s", o->queue->trouble.p);
+        if (!locks && o->base.queue->trouble.p) put(to, " %s", o->base.queue->trouble.p);
     } else if ((o = first_that(v, has_trouble, &count))) {
         to->title = "Some messages cannot be delivered.";
         put(to, "In ");
         put_partition(to, v, o);
-        put(to, ": %s", o->queue->trouble.p);
+        put(to, ": %s", o->base.queue->trouble.p);
     } else {
         return false;
     }
@@ -256,7 +260,7 @@ static bool say_by_type(lag_says *to, const lag_view *v) {
 
 static void say_cause(const lag_view *v, const page_lag *sum, lag_says *ret) {
     size_t count;
-    const int64_t lag = sum->lag - sum->skipped;
+    const int64_t lag = cnk_lag_readable(sum->lag);
     *ret = (lag_says){.title = "It keeps up.", .at = first_that(v, lags, &count)};
     const page_offset *o;
     if (say_by_type(ret, v)) return;
@@ -284,7 +288,7 @@ static void say_cause(const lag_view *v, const page_lag *sum, lag_says *ret) {
     } else if ((o = first_that(v, held, &count))) {
         ret->title = "An open transaction holds it back.";
         ret->at = o;
-        put_count(ret, o->end - o->stable, "message");
+        put_count(ret, o->base.end - o->base.stable, "message");
         put(ret, " in ");
         put_partition(ret, v, o);
         put(ret, " can be read once a producer has ended its transaction.");
@@ -302,11 +306,11 @@ static void say_beyond_end(const lag_view *v, const page_lag *sum, lag_says *to)
     size_t count;
     const page_offset *o = first_that(v, is_beyond_end, &count);
     if (!o) return;
-    if (sum->lag == sum->skipped && !v->settles && !v->lacks_topic)
+    if (cnk_lag_readable(sum->lag) == 0 && !v->settles && !v->lacks_topic)
         *to = (lag_says){.title = "A commit is out of range."};
     put(to, "%sIn ", to->because[0] ? " " : "");
     put_partition(to, v, o);
-    put(to, " it has committed %" PRId64 ", but the end is %" PRId64 ".", o->offset, o->end);
+    put(to, " it has committed %" PRId64 ", but the end is %" PRId64 ".", o->base.commit, o->base.end);
     if (count > 1) put(to, " In all, %zu commits lie beyond the end.", count);
     put(to, " A consumer that starts there goes where auto.offset.reset says.");
 }
@@ -316,9 +320,14 @@ void cnk_console_lag_say(const lag_view *v, lag_says *ret) {
     for (size_t i = 0; i < v->count; i++) cnk_console_lag_add(&sum, &v->rows[i]);
     say_cause(v, &sum, ret);
     say_beyond_end(v, &sum, ret);
-    if (sum.skipped > 0) {
+    if (sum.lag.deleted > 0) {
+        put(ret, "%sThe lag includes ", ret->because[0] ? " " : "");
+        put_count(ret, sum.lag.deleted, "deleted offset");
+        put(ret, ".");
+    }
+    if (sum.lag.skipped > 0) {
         put(ret, "%sOf the lag, ", ret->because[0] ? " " : "");
-        put_count(ret, sum.skipped, "offset");
+        put_count(ret, sum.lag.skipped, "offset");
         put(ret, " are a gap without records, which a recovery has left.");
     }
     if (sum.uncommitted > 0) {
@@ -380,18 +389,18 @@ void cnk_console_lag_rates(lag_groups *all, const char *group, lag_view *v) {
     struct lag_group *g = strlen(group) <= LAG_NAME_MAX ? find(all, group) : NULL;
     v->rates.known = false;
     for (size_t i = 0; i < v->count; i++) /* who has committed nothing yet may have come a moment ago */
-        if (v->rows[i].offset < 0) v->rows[i].at_ms = v->now_ms;
+        if (v->rows[i].base.commit < 0) v->rows[i].base.commit_ms = v->now_ms;
     if (!g) return;
     /* Partitions that have come or gone make another row of each. */
     while (g->count > 0 && (g->samples[0].count != v->count || v->now_ms - g->samples[0].now_ms > SAMPLES * SAMPLE_MS))
         sample_drop(g);
     const lag_sample *old = &g->samples[0];
     for (size_t i = 0; i < v->count && g->count > 0; i++)
-        if (v->rows[i].offset < 0 && old->rows[i].offset < 0) v->rows[i].at_ms = old->now_ms;
+        if (v->rows[i].base.commit < 0 && old->rows[i].offset < 0) v->rows[i].base.commit_ms = old->now_ms;
     if (g->count > 0 && v->now_ms - old->now_ms >= SAMPLE_MS) {
         v->rates = (lag_rates){.known = true, .ms = v->now_ms - old->now_ms};
         for (size_t i = 0; i < v->count; i++) {
-            v->rows[i].made = v->rows[i].end - old->rows[i].end;
+            v->rows[i].made = v->rows[i].base.end - old->rows[i].end;
             v->rates.made += v->rows[i].made;
             v->rates.read += progress(&v->rows[i]) - old->rows[i].offset;
         }
@@ -404,7 +413,7 @@ void cnk_console_lag_rates(lag_groups *all, const char *group, lag_view *v) {
     if (!s->rows) return;
     for (size_t i = 0; i < v->count; i++) {
         s->rows[i].offset = progress(&v->rows[i]);
-        s->rows[i].end = v->rows[i].end;
+        s->rows[i].end = v->rows[i].base.end;
     }
     g->count++;
 }

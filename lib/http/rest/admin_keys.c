@@ -12,8 +12,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/service/queue_survey.h"
 #include "node/api/types.h"
-#include "node/client/queue_survey.h"
 #include "platform/base/base64.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
@@ -43,29 +43,22 @@ typedef struct asking {
 
 /* ---- the surveys ---------------------------------------------------------------------------------------------------- */
 
-static void on_survey(cnk_queue_survey *s) { cnk_service_task_end(s->arg, s->error, NULL); }
-
 /* Without an action, it only finds the group's partitions, also those that the user may not describe. */
 static void survey(asking *a, cnk_share_keys_action action, cnk_service_step *then) {
     cnk_api_call *call = &a->call;
     a->as_broker = (cnk_context){.anywhere = CNK_ANYWHERE_BROKER};
-    a->survey = (cnk_queue_survey){.shard = call->task.shard,
-                                   .loop = cnk_shard_loop(call->task.shard),
-                                   .context = action ? &call->caller.context : &a->as_broker,
+    a->survey = (cnk_queue_survey){.context = action ? &call->caller.context : &a->as_broker,
                                    .patience_ms = CNK_API_PATIENCE_MS,
                                    .arena = &call->arena,
                                    .group = cnk_text_of(call->name),
                                    .stored_only = !action,
                                    .keys = a->chosen,
                                    .keys_topic = a->topic,
-                                   .keys_partition = a->partition,
-                                   .done = on_survey,
-                                   .arg = &call->task};
+                                   .keys_partition = a->partition};
     a->survey.keys.action = (uint8_t)action;
 
     if (call->waiter) cnk_http_wait(call->waiter, STEP_MS);
-    cnk_service_task_begin(&call->task, NULL, then);
-    cnk_client_queue_survey(&a->survey);
+    cnk_service_queue_survey(&call->task, &a->survey, then);
 }
 
 static bool is_chosen(const asking *a, const cnk_queue_row *row) {

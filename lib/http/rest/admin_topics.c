@@ -135,8 +135,8 @@ static void put_type(cnk_writer *body, const chronik_event *e, size_t group) {
 }
 
 static void put_counts(cnk_writer *body, bool known, const cnk_queue_survey *queue, const cnk_share_counts *counts) {
-    for (size_t i = 0; i < cnk_client_queue_figure_count(queue); i++)
-        cnk_json_int_or_null(body, cnk_client_queue_figure_names[i], known, cnk_client_queue_figure(counts, i));
+    for (size_t i = 0; i < cnk_service_queue_figure_count(queue); i++)
+        cnk_json_int_or_null(body, cnk_service_queue_figure_names[i], known, cnk_service_queue_figure(counts, i));
     if (counts->trouble.p) cnk_json_string(body, "trouble", counts->trouble.p);
     if (counts->letter_why.p) cnk_json_string(body, "dead_letter_error", counts->letter_why.p);
 }
@@ -171,8 +171,9 @@ static uint32_t digest_of_offset(const cnk_api_call *call, const chronik_event *
 
 static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name = "", *value = "";
-    const cnk_queue_survey *queue = cnk_client_group_details(cnk_call_of(e))->queue;
-    int64_t all = 0;
+    const cnk_group_details *details = cnk_client_group_details(cnk_call_of(e));
+    const cnk_queue_survey *queue = details->types[0] == CNK_GROUP_SHARE ? &details->lag->queue : NULL;
+    cnk_lag all = {0};
     uint32_t digest = 0;
     (void)chronik_event_next_value(e, &name, &value);
     cnk_json_object(body, NULL);
@@ -182,28 +183,24 @@ static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call
     while (chronik_event_next_value(e, &name, &value) == 1)
         if (strcmp(name, "type") != 0 && strcmp(name, "trouble") != 0)
             cnk_json_raw(body, name, value); /* the others are numbers */
-    for (size_t i = 0; queue && i < cnk_client_queue_figure_count(queue) && chronik_event_missing(e) > 0; i++)
-        cnk_json_int_or_null(body, cnk_client_queue_figure_names[i], false, 0);
+    for (size_t i = 0; queue && i < cnk_service_queue_figure_count(queue) && chronik_event_missing(e) > 0; i++)
+        cnk_json_int_or_null(body, cnk_service_queue_figure_names[i], false, 0);
     cnk_json_array(body, "partitions");
-    for (size_t shown = 0; chronik_event_next_partition(e) == 1; shown++) {
-        const int64_t start = chronik_event_start_offset(e), end = chronik_event_end_offset(e);
-        const int64_t next = chronik_event_offset(e) < start ? start : chronik_event_offset(e);
-        const cnk_share_counts *counts = queue ? &queue->rows[shown].counts : NULL;
-        const int64_t lag = counts ? counts->lag : end > next ? end - next : 0;
+    for (const cnk_group_lag *row = details->lag->rows; chronik_event_next_partition(e) == 1; row++) {
         cnk_json_line(body);
         cnk_json_object(body, NULL);
         cnk_json_string(body, "topic", chronik_event_topic(e));
         cnk_json_int(body, "partition", chronik_event_partition(e));
         cnk_json_int(body, "offset", chronik_event_offset(e));
-        cnk_json_int_or_null(body, "end", is_known(e), end);
-        cnk_json_int_or_null(body, "lag", is_known(e), lag);
-        if (counts) put_counts(body, is_known(e), queue, counts);
+        cnk_json_int_or_null(body, "end", is_known(e), row->end);
+        cnk_service_lag_put(body, is_known(e), row->lag);
+        if (queue) put_counts(body, is_known(e), queue, row->queue);
         cnk_json_object_end(body);
-        all += lag;
+        all = cnk_lag_sum(all, row->lag);
         digest += digest_of_offset(&call->base, e);
     }
     cnk_json_array_end(body);
-    cnk_json_int_or_null(body, "lag", chronik_event_missing(e) == 0, all);
+    cnk_service_lag_put(body, chronik_event_missing(e) == 0, all);
     if (cnk_http_arg_number(&call->base.arguments, "digest", 0))
         cnk_json_stringf(body, "digest", "%08x", (unsigned)digest);
 }

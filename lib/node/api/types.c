@@ -146,10 +146,11 @@ static const type answers[] = {
                     "warning?:string more:boolean next:string"},
     {"GroupSummary", "group:string state:string type:string"},
     {"Groups", "groups:GroupSummary[]" MISSING},
-    {"GroupPartition", "topic:string partition:integer offset:integer end:integer|null lag:integer|null" QUEUE
-                       " trouble?:string dead_letter_error?:string"},
+    {"GroupPartition",
+     "topic:string partition:integer offset:integer end:integer|null lag:integer|null deleted?:integer" QUEUE
+     " trouble?:string dead_letter_error?:string"},
     {"Group", "group:string state:string type:string members?:integer epoch?:integer target_epoch?:integer" QUEUE
-              " partitions:GroupPartition[] lag:integer|null digest?:string" MISSING},
+              " partitions:GroupPartition[] lag:integer|null deleted?:integer digest?:string" MISSING},
     {"QueueKey",
      "topic:string partition:integer offset:integer key:string|null key_base64?:string "
      "key_bytes:integer|null state:string attempts:integer behind:integer timestamp:integer|null reason:string|null"},

@@ -153,7 +153,6 @@ typedef struct client_call {
         struct chronik_machine *machine;
         struct {
             cnk_group_call op;
-            cnk_list_offsets ends;
             cnk_group_list list;
         } group;
         cnk_group_call commit;

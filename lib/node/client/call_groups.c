@@ -1,12 +1,10 @@
 /* How far a group is, and which groups there are: a GROUP event.
  *
- *   one group: its state ─► what it has committed ─► the ends of these partitions
- *   a share group: its state ─► queue_survey.h
+ *   one group: its state ─► service/lag_survey.h
  *   all: their names and states, from each partition of the coordinators' topic */
 #include "node/client/call_groups.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "node/client/description.h"
@@ -16,21 +14,21 @@
 
 enum { VALUES_MAX = 6 + CNK_QUEUE_FIGURES }; /* of one group */
 
-static void ask(client_call *call, int kind);
+static client_call *call_of(cnk_service_task *task) { return CNK_CONTAINER(task, cnk_group_details, task)->call; }
 
 static void finish(client_call *call, int error) {
     cnk_call_answer(call, call->canceled && (error || call->missing) ? CHRONIK_ESHUTDOWN : error, NULL);
 }
 
 /* The call to the group's coordinator has failed. */
-static void fail(client_call *call, int error) {
+static void fail(client_call *call, int error, int32_t node) {
     char why[CNK_FORWARD_WHY_BYTES], text[CNK_FORWARD_WHY_BYTES + CNK_TOPIC_NAME_MAX + 40];
     if (call->canceled || error == CHRONIK_EGROUPNOTFOUND || !cnk_broker_cluster(call->rt->broker)) {
         finish(call, error);
         return;
     }
     snprintf(text, sizeof text, "the coordinator of group %s: %s", call->topic,
-             cnk_broker_forward_why(error, call->u.group.op.node, why));
+             cnk_broker_forward_why(error, node, why));
     cnk_call_answer(call, error, text);
 }
 
@@ -38,8 +36,7 @@ static int values_new(client_call *call, size_t count) {
     cnk_group_details *details = cnk_arena_alloc(&call->arena, sizeof *details + (count + 1) * sizeof *call->values);
     cnk_group_type *types = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *types);
     if (!details || !types) return CHRONIK_ENOMEM;
-    details->types = types;
-    details->queue = NULL;
+    *details = (cnk_group_details){.types = types, .task = cnk_service_task_inner(call->shard->broker), .call = call};
     call->values = details->values;
     return 0;
 }
@@ -62,7 +59,7 @@ static int number_add(client_call *call, const char *name, int64_t number) {
     return text ? value_add(call, cnk_text_of(name), text) : CHRONIK_ENOMEM;
 }
 
-/* ---- a share group ------------------------------------------------------------------------------------------------- */
+/* ---- one group ----------------------------------------------------------------------------------------------------- */
 
 /* That of the first partition that has some. */
 static int trouble_add(client_call *call, const cnk_queue_survey *queue) {
@@ -77,98 +74,64 @@ static int trouble_add(client_call *call, const cnk_queue_survey *queue) {
     return 0;
 }
 
-static int take_queue(client_call *call, cnk_queue_survey *queue) {
+static int take_rows(client_call *call, const cnk_lag_survey *lag) {
+    const cnk_group_lag *rows = lag->rows;
+    call->rows = cnk_arena_alloc(&call->arena, (lag->count + 1) * sizeof *call->rows);
+    if (!call->rows) return CHRONIK_ENOMEM;
+
+    for (size_t i = 0; i < lag->count; i++) {
+        client_row *row = &call->rows[call->row_count++];
+        *row = CLIENT_ROW(rows[i].topic.p, rows[i].partition);
+        row->offset = rows[i].commit;
+        row->start = rows[i].error || rows[i].queue ? -1 : rows[i].start;
+        row->end = rows[i].end;
+        cnk_client_description_lacks(call, row, rows[i].error, rows[i].node);
+    }
+    return 0;
+}
+
+static int take_queue(client_call *call, cnk_lag_survey *lag) {
+    cnk_queue_survey *queue = &lag->queue;
     int rc = cnk_client_stalled_members_add(queue);
     if (!rc) rc = cnk_client_letter_warnings_add(queue);
-    if (rc) return rc;
-    call->rows = cnk_arena_alloc(&call->arena, (queue->count + 1) * sizeof *call->rows);
-    if (!call->rows) return CHRONIK_ENOMEM;
-    for (const cnk_queue_row *from = queue->rows; from < queue->rows + queue->count; from++) {
-        client_row *row = &call->rows[call->row_count++];
-        *row = CLIENT_ROW(from->topic.p, from->partition);
-        row->offset = from->counts.start;
-        row->end = from->end;
-        cnk_client_description_lacks(call, row, from->error, from->node);
-    }
-    for (size_t which = 0; which < cnk_client_queue_figure_count(queue) && !rc && !call->missing; which++) {
+    if (!rc) rc = take_rows(call, lag);
+
+    for (size_t which = 0; which < cnk_service_queue_figure_count(queue) && !rc && !call->missing; which++) {
         int64_t sum = 0;
-        for (size_t i = 0; i < queue->count; i++) sum += cnk_client_queue_figure(&queue->rows[i].counts, which);
-        rc = number_add(call, cnk_client_queue_figure_names[which], sum);
+        for (size_t i = 0; i < queue->count; i++) sum += cnk_service_queue_figure(&queue->rows[i].counts, which);
+        rc = number_add(call, cnk_service_queue_figure_names[which], sum);
     }
     return rc ? rc : trouble_add(call, queue);
 }
 
-static void surveyed(cnk_queue_survey *queue) {
-    if (queue->error)
-        fail(queue->arg, queue->error);
+static void measured(cnk_service_task *task) {
+    client_call *call = call_of(task);
+    finish(call, task->error ? task->error : take_rows(call, cnk_client_group_details(call)->lag));
+}
+
+static void surveyed(cnk_service_task *task) {
+    client_call *call = call_of(task);
+    const cnk_group_details *details = cnk_client_group_details(call);
+
+    if (task->error || call->canceled)
+        fail(call, task->error ? task->error : CHRONIK_ESHUTDOWN, details->lag->coordinator);
+    else if (details->types[0] == CNK_GROUP_SHARE)
+        finish(call, take_queue(call, details->lag));
     else
-        finish(queue->arg, take_queue(queue->arg, queue));
+        cnk_service_lag_measure(task, details->lag, measured);
 }
 
-static int survey_new(client_call *call, const cnk_group_description *group) {
-    cnk_queue_survey *queue = cnk_client_group_details(call)->queue = cnk_arena_alloc(&call->arena, sizeof *queue);
-    if (!queue) return CHRONIK_ENOMEM;
-    *queue = (cnk_queue_survey){.shard = call->shard->broker,
-                                .loop = call->shard->loop,
-                                .context = &call->context,
-                                .patience_ms = call->patience_ms,
-                                .arena = &call->arena,
-                                .group = cnk_text_of(call->topic),
-                                .counts_behind = true,
-                                .done = surveyed,
-                                .arg = call};
-    return cnk_client_stalled_members_note(queue, group);
-}
+static int survey_new(client_call *call, const cnk_group_call *described) {
+    cnk_lag_survey *lag = cnk_client_group_details(call)->lag = cnk_arena_alloc(&call->arena, sizeof *lag);
+    if (!lag) return CHRONIK_ENOMEM;
 
-/* ---- the ends ------------------------------------------------------------------------------------------------------ */
-
-static void listed(cnk_list_offsets *op) {
-    client_call *call = op->arg;
-    for (size_t i = 0; i < op->part_count; i++) {
-        cnk_client_description_lacks(call, &call->rows[i], op->parts[i].error, op->parts[i].route.leader.id);
-        if (op->parts[i].error) continue;
-        call->rows[i].start = op->parts[i].start;
-        call->rows[i].end = op->parts[i].offset;
-    }
-    finish(call, 0);
-}
-
-static int row_order(const void *a, const void *b) {
-    const client_row *x = a, *y = b;
-    const int c = strcmp(x->topic, y->topic);
-    return c ? c : x->partition < y->partition ? -1 : x->partition > y->partition;
-}
-
-/* The committed offsets as rows; the parts of the question for their ends. */
-static int take_offsets(client_call *call, const cnk_group_request *from) {
-    size_t count = 0;
-    for (size_t t = 0; t < from->topic_count; t++) count += from->topics[t].offset_count;
-    client_row *rows = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *rows);
-    cnk_list_offsets_part *parts = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *parts);
-    if (!rows || !parts) return CHRONIK_ENOMEM;
-    size_t n = 0;
-    for (size_t t = 0; t < from->topic_count; t++) {
-        const cnk_coord_topic *topic = &from->topics[t];
-        if (!cnk_shard_may_use(&call->context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, topic->name)) continue;
-        const char *name = cnk_call_text(call, topic->name.p, topic->name.len);
-        if (!name) return CHRONIK_ENOMEM;
-        for (size_t i = 0; i < topic->offset_count; i++) {
-            if (topic->offsets[i].offset < 0) continue;
-            rows[n] = CLIENT_ROW(name, topic->offsets[i].partition);
-            rows[n++].offset = topic->offsets[i].offset;
-        }
-    }
-    if (n > 1) qsort(rows, n, sizeof *rows, row_order);
-    for (size_t i = 0; i < n; i++)
-        parts[i] = (cnk_list_offsets_part){.route.topic = {rows[i].topic, strlen(rows[i].topic)},
-                                           .route.partition = rows[i].partition,
-                                           .leader_epoch = -1,
-                                           .timestamp = CNK_OFFSET_BOUNDS};
-    call->rows = rows;
-    call->row_count = n;
-    call->u.group.ends =
-        (cnk_list_offsets){.context = &call->context, .parts = parts, .part_count = n, .done = listed, .arg = call};
-    return 0;
+    *lag = (cnk_lag_survey){.context = &call->context,
+                            .patience_ms = call->patience_ms,
+                            .arena = &call->arena,
+                            .queue = {.arena = &call->arena, .counts_behind = true},
+                            .coordinator = described->node};
+    if (described->call.type != CNK_GROUP_SHARE) return 0;
+    return cnk_client_stalled_members_note(&lag->queue, &described->call.ret_description);
 }
 
 /* ---- the coordinators' answers ------------------------------------------------------------------------------------- */
@@ -188,29 +151,15 @@ static void described(cnk_group_call *op) {
     const cnk_group_request *from = &op->call;
     int rc = from->head.error;
     if (!rc) rc = call->canceled ? CHRONIK_ESHUTDOWN : take_description(call, from);
-    if (!rc && from->type == CNK_GROUP_SHARE) rc = survey_new(call, &from->ret_description);
+    if (!rc) rc = survey_new(call, op);
     cnk_broker_group_end(op);
-    if (rc)
-        fail(call, rc);
-    else if (from->type == CNK_GROUP_SHARE)
-        cnk_client_queue_survey(cnk_client_group_details(call)->queue);
-    else
-        ask(call, CNK_GROUP_OFFSET_FETCH);
-}
-
-static void fetched(cnk_group_call *op) {
-    client_call *call = op->arg;
-    int rc = op->call.head.error;
-    if (!rc) rc = take_offsets(call, &op->call);
-    cnk_broker_group_end(op);
-    if (!rc && call->canceled) rc = CHRONIK_ESHUTDOWN;
     if (rc) {
-        fail(call, rc);
+        fail(call, rc, op->node);
         return;
     }
-    cnk_client_description_step(call);
-    CNK_CALL_STARTED(call, cnk_broker_list_offsets(call->shard->broker, &call->u.group.ends), listed,
-                     &call->u.group.ends);
+
+    cnk_group_details *details = cnk_client_group_details(call);
+    cnk_service_lag_add_group(&details->task, details->lag, cnk_text_of(call->topic), details->types[0], surveyed);
 }
 
 static int take_groups(client_call *call, const cnk_group_call *op) {
@@ -247,15 +196,13 @@ static void list_all(client_call *call) {
     if (rc) finish(call, rc);
 }
 
-static void ask(client_call *call, int kind) {
+static void describe(client_call *call) {
     cnk_group_call *op = &call->u.group.op;
-    *op = (cnk_group_call){.context = &call->context, .partition = -1, .arg = call};
-    op->done = kind == CNK_GROUP_DESCRIBE ? described : fetched;
-    op->call.head.kind = kind;
+    *op = (cnk_group_call){.context = &call->context, .partition = -1, .done = described, .arg = call};
+    op->call.head.kind = CNK_GROUP_DESCRIBE;
     op->call.head.key = (cnk_text){call->topic, strlen(call->topic)};
     op->call.version = 7;
     op->call.generation = -1;
-    op->call.all_topics = kind == CNK_GROUP_OFFSET_FETCH;
     cnk_client_description_step(call);
     const int rc = cnk_broker_group(call->shard->broker, op);
     if (rc < 0) op->call.head.error = rc;
@@ -269,7 +216,7 @@ static void run(chronik_post *post) {
     if (none)
         finish(call, call->topic[0] ? CHRONIK_EGROUPNOTFOUND : 0);
     else if (call->topic[0])
-        ask(call, CNK_GROUP_DESCRIBE);
+        describe(call);
     else
         list_all(call);
 }
@@ -277,10 +224,8 @@ static void run(chronik_post *post) {
 static void cancel(client_call *call) {
     if (!call->topic[0])
         cnk_request_group_list_cancel(&call->u.group.list);
-    else if (call->values && cnk_client_group_details(call)->queue)
-        cnk_client_queue_survey_cancel(cnk_client_group_details(call)->queue);
-    else if (call->u.group.ends.done)
-        cnk_broker_list_offsets_cancel(&call->u.group.ends);
+    else if (call->values)
+        cnk_service_task_cancel(&cnk_client_group_details(call)->task);
     else
         cnk_broker_group_cancel(&call->u.group.op);
 }

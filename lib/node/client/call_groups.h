@@ -2,14 +2,16 @@
 #ifndef CNK_CLIENT_CALL_GROUPS_H
 #define CNK_CLIENT_CALL_GROUPS_H
 
+#include "broker/service/lag_survey.h"
 #include "node/client/call.h"
-#include "node/client/queue_survey.h"
 
 /* The rest of a GROUP event's answer. */
 typedef struct cnk_group_details {
-    cnk_group_type *types;   /* of each group */
-    cnk_queue_survey *queue; /* of a single share group, with a row for each of the event's; else NULL */
-    client_value values[];   /* the event's */
+    cnk_group_type *types; /* of each group */
+    cnk_lag_survey *lag;   /* of a single group, with a row for each of the event's; else NULL */
+    cnk_service_task task; /* runs that survey */
+    client_call *call;
+    client_value values[]; /* the event's */
 } cnk_group_details;
 
 /* Returns the details of a GROUP event, which must have a value. */

@@ -2,7 +2,7 @@
 #ifndef CNK_CLIENT_LETTER_WARNINGS_H
 #define CNK_CLIENT_LETTER_WARNINGS_H
 
-#include "node/client/queue_survey.h"
+#include "broker/service/queue_survey.h"
 
 /* Adds sentences to the trouble of the rows of a survey that is done. Returns 0 or ENOMEM. The shard's thread. */
 int cnk_client_letter_warnings_add(cnk_queue_survey *survey);

@@ -1,6 +1,7 @@
 /* See stalled_members.h. The leader knows that no fetch comes, and the coordinator knows who should send it. */
 #include "node/client/stalled_members.h"
 
+#include "broker/core/broker.h"
 #include "platform/base/put.h"
 
 enum { NAMED_MAX = 3, NAME_BYTES_MAX = 64 };

@@ -2,7 +2,7 @@
 #ifndef CNK_CLIENT_STALLED_MEMBERS_H
 #define CNK_CLIENT_STALLED_MEMBERS_H
 
-#include "node/client/queue_survey.h"
+#include "broker/service/queue_survey.h"
 
 /* Copies the group's members to the survey's arena. Call it before the survey runs. Returns 0 or ENOMEM. */
 int cnk_client_stalled_members_note(cnk_queue_survey *survey, const cnk_group_description *group);

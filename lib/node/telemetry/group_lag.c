@@ -1,8 +1,8 @@
 /* A lag needs answers of other shards and nodes, and a scrape must not wait. So a survey runs in the background:
  *
- *     for each partition of __consumer_offsets: list its groups ─► for each: its stored offsets ─► the partitions' bounds
+ *     for each partition of __consumer_offsets: list its groups ─► for each: service/lag_survey.h
  *
- *     then, for each topic with a retention.group: that group's state ─► the bounds of the partitions where it has not begun
+ *     then, for each topic with a retention.group: that group's state ─► the bounds of its partitions
  *
  * It reads stored state, so a group needs no members. A pair of group and topic with an unknown partition is left out, since a
  * sum without that partition would look like progress.
@@ -19,12 +19,11 @@
 #include <string.h>
 
 #include "broker/core/broker.h"
-#include "broker/service/task.h"
+#include "broker/service/lag_survey.h"
 #include "node/runtime/state.h"
 #include "node/telemetry/lag_table.h"
 #include "platform/base/mem.h"
 #include "platform/base/prometheus.h"
-#include "node/client/queue_survey.h"
 #include "platform/problem/list.h"
 #include "replication/meta/group_config.h"
 #include "replication/meta/retention_group.h"
@@ -49,13 +48,13 @@ typedef struct telemetry_survey {
     } shown_sums, next_sums;
 
     cnk_context context;
-    cnk_group_call list, offsets;
+    cnk_group_call list;
     size_t group; /* in `list` */
-    cnk_list_offsets bounds;
-    cnk_queue_survey queue;
-    cnk_arena arena; /* of `queue` */
+    cnk_lag_survey lag;
+    cnk_arena arena; /* of `lag` */
     struct {         /* the topic with a retention.group at hand */
         char name[CNK_TOPIC_NAME_MAX + 1];
+        cnk_text group;
         int32_t partitions;
         uint64_t lag;
     } kept;
@@ -64,7 +63,6 @@ typedef struct telemetry_survey {
 static void list_groups(survey *s, int32_t partition);
 static void ask_group(survey *s, size_t group);
 static void ask_kept_topic(cnk_service_task *task);
-static void ask_queue(survey *s, cnk_text id, cnk_share_keys keys, cnk_service_step *then);
 static void end_round(survey *s);
 
 static survey *survey_of(cnk_service_task *task) { return CNK_CONTAINER(task, survey, task); }
@@ -74,9 +72,21 @@ static uint64_t now_ns(const survey *s) {
     return loop->ops->now_ns(loop->self);
 }
 
-static const cnk_context *new_context(survey *s) {
-    s->context = (cnk_context){.deadline_ns = now_ns(s) + (CALL_MS + cnk_shard_slowness_ms(s->task.shard)) * MS_NS};
-    return &s->context;
+static uint32_t patience_ms(const survey *s) { return (uint32_t)(CALL_MS + cnk_shard_slowness_ms(s->task.shard)); }
+
+/* Only its coordinator counts a group. A queue's state and the leaders may be at any node. */
+static void begin_lag(survey *s, cnk_group_type type) {
+    const bool is_queue = type == CNK_GROUP_SHARE;
+    cnk_arena_init(&s->arena, ARENA_CHUNK_BYTES, 0);
+    s->context = (cnk_context){.anywhere = is_queue ? CNK_ANYWHERE_BROKER : CNK_ANYWHERE_NO};
+    s->lag = (cnk_lag_survey){
+        .context = &s->context, .patience_ms = patience_ms(s) + (is_queue ? COMMIT_MS : 0), .arena = &s->arena};
+}
+
+static void measure(survey *s, cnk_service_step *then) {
+    s->context.anywhere = CNK_ANYWHERE_BROKER;
+    s->lag.patience_ms = patience_ms(s);
+    cnk_service_lag_measure(&s->task, &s->lag, then);
 }
 
 /* ---- one group ------------------------------------------------------------------------------------------------------ */
@@ -86,17 +96,18 @@ static void add(survey *s, int table, cnk_text group, cnk_text topic, uint64_t l
     cnk_telemetry_lag_table_add(&s->next[table], rows_max, group, topic, lag);
 }
 
-static void end_group(survey *s) {
-    cnk_broker_group_end(&s->offsets);
+static void end_group(cnk_service_task *task) {
+    survey *s = survey_of(task);
+    cnk_arena_free(&s->arena);
     ask_group(s, s->group + 1);
 }
 
 /* A consumer that has read everything may commit just before a transaction's marker. Longer gaps without records exist too, so a
  * running group counts only while the partition has records. */
-static uint64_t unread_offsets(const cnk_coord_listed *group, int64_t commit, const cnk_list_offsets_part *part) {
-    if (part->error != 0 || commit >= part->start - 1) return 0;
+static uint64_t unread_offsets(const cnk_coord_listed *group, const cnk_group_lag *row) {
+    if (row->lag.deleted <= 1) return 0;
 
-    return group->state == CNK_COORD_EMPTY || part->offset > part->start ? (uint64_t)(part->start - commit) : 0;
+    return group->state == CNK_COORD_EMPTY || row->end > row->start ? (uint64_t)row->lag.deleted : 0;
 }
 
 static void add_unread(cnk_unread_groups *all, cnk_text id, uint64_t offsets) {
@@ -105,53 +116,6 @@ static void add_unread(cnk_unread_groups *all, cnk_text id, uint64_t offsets) {
     struct cnk_unread_group *group = &all->at[all->count++];
     snprintf(group->id, sizeof group->id, "%.*s", (int)id.len, id.p);
     group->offsets = offsets;
-}
-
-static void on_bounds(cnk_service_task *task) {
-    survey *s = survey_of(task);
-    const cnk_list_offsets_part *part = s->bounds.parts;
-    const cnk_coord_listed *group = &s->list.call.ret_groups[s->group];
-    uint64_t unread = 0;
-
-    for (size_t t = 0; t < s->offsets.call.topic_count; t++) {
-        const cnk_coord_topic *topic = &s->offsets.call.topics[t];
-        uint64_t lag = 0;
-        bool known = true;
-
-        for (size_t i = 0; i < topic->offset_count; i++, part++) {
-            const int64_t next = topic->offsets[i].offset >= 0 ? topic->offsets[i].offset : part->start;
-            unread += unread_offsets(group, next, part);
-            known &= part->error == 0;
-            if (known && part->offset > next) lag += (uint64_t)(part->offset - next);
-        }
-        if (known) add(s, GROUPS, group->id, topic->name, lag);
-    }
-
-    add_unread(&s->unread, group->id, unread);
-    end_group(s);
-}
-
-static void on_offsets(cnk_service_task *task) {
-    survey *s = survey_of(task);
-    cnk_group_request *call = &s->offsets.call;
-
-    size_t count = 0;
-    for (size_t t = 0; task->error == 0 && t < call->topic_count; t++) count += call->topics[t].offset_count;
-    cnk_list_offsets_part *part = count > 0 ? cnk_arena_alloc(&call->head.arena, count * sizeof *part) : NULL;
-    if (part == NULL || s->stopping) {
-        end_group(s);
-        return;
-    }
-
-    s->bounds = (cnk_list_offsets){.context = new_context(s), .parts = part, .part_count = count};
-    s->context.anywhere = CNK_ANYWHERE_BROKER;
-    for (const cnk_coord_topic *topic = call->topics; topic < call->topics + call->topic_count; topic++)
-        for (size_t i = 0; i < topic->offset_count; i++)
-            *part++ =
-                (cnk_list_offsets_part){.route = {.topic_id = topic->id, .partition = topic->offsets[i].partition},
-                                        .leader_epoch = -1,
-                                        .timestamp = CNK_OFFSET_BOUNDS};
-    cnk_service_list_offsets(task, &s->bounds, on_bounds);
 }
 
 static void add_counts(struct queue_sums *sums, const cnk_share_counts *counts) {
@@ -167,59 +131,46 @@ static bool is_kept_for(const survey *s, cnk_text topic, cnk_text group) {
     return keeper && cnk_text_is(group, keeper);
 }
 
-static void end_queue(cnk_service_task *task) {
+static void on_measured(cnk_service_task *task) {
     survey *s = survey_of(task);
-    cnk_arena_free(&s->arena);
-    ask_group(s, s->group + 1);
-}
-
-static void on_queue(cnk_service_task *task) {
-    survey *s = survey_of(task);
-    const cnk_queue_row *rows = s->queue.rows;
+    const cnk_group_lag *rows = s->lag.rows;
+    const cnk_coord_listed *group = &s->list.call.ret_groups[s->group];
+    const bool is_queue = group->type == CNK_GROUP_SHARE;
+    uint64_t unread = 0;
     bool hides_stops = false;
 
-    for (size_t first = 0, i = 0; task->error == 0 && first < s->queue.count; first = i) {
+    for (size_t first = 0, i = 0; task->error == 0 && first < s->lag.count; first = i) {
         uint64_t lag = 0;
         bool known = true;
 
-        for (; i < s->queue.count && strcmp(rows[i].topic.p, rows[first].topic.p) == 0; i++) {
+        for (; i < s->lag.count && cnk_text_equal(rows[i].topic, rows[first].topic); i++) {
             known &= rows[i].error == 0;
-            lag += (uint64_t)rows[i].counts.lag;
-            add_counts(&s->next_sums, &rows[i].counts);
-            hides_stops |= rows[i].error == 0 && rows[i].counts.stopped > 0 && !rows[i].counts.loaded;
-        }
-        if (known && !is_kept_for(s, rows[first].topic, s->queue.group))
-            add(s, QUEUES, s->queue.group, rows[first].topic, lag);
-    }
+            lag += (uint64_t)rows[i].lag.total;
+            unread += unread_offsets(group, &rows[i]);
+            if (!is_queue) continue;
 
-    if (hides_stops && !s->stopping)
-        ask_queue(s, s->queue.group, (cnk_share_keys){.action = CNK_KEYS_INDEX}, end_queue);
-    else
-        end_queue(task);
+            add_counts(&s->next_sums, rows[i].queue);
+            hides_stops |= rows[i].error == 0 && rows[i].queue->stopped > 0 && !rows[i].queue->loaded;
+        }
+        if (known && !(is_queue && is_kept_for(s, rows[first].topic, group->id)))
+            add(s, is_queue ? QUEUES : GROUPS, group->id, rows[first].topic, lag);
+    }
+    add_unread(&s->unread, group->id, unread);
+
+    if (hides_stops && !s->stopping) {
+        s->lag.queue.keys.action = CNK_KEYS_INDEX;
+        cnk_service_queue_survey(task, &s->lag.queue, end_group);
+    } else {
+        end_group(task);
+    }
 }
 
-static void queue_done(cnk_queue_survey *queue) { cnk_service_task_end(queue->arg, queue->error, NULL); }
-
-static void cancel_queue(cnk_service_task *task) { cnk_client_queue_survey_cancel(&survey_of(task)->queue); }
-
-static void ask_queue(survey *s, cnk_text id, cnk_share_keys keys, cnk_service_step *then) {
-    cnk_shard *shard = s->task.shard;
-    s->context = (cnk_context){.anywhere = CNK_ANYWHERE_BROKER};
-    s->queue = (cnk_queue_survey){.shard = shard,
-                                  .loop = cnk_shard_loop(shard),
-                                  .context = &s->context,
-                                  .patience_ms = (uint32_t)(CALL_MS + COMMIT_MS + cnk_shard_slowness_ms(shard)),
-                                  .arena = &s->arena,
-                                  .group = id,
-                                  .keys = keys,
-                                  .done = queue_done,
-                                  .arg = &s->task};
-
-    cnk_service_task_begin(&s->task, cancel_queue, then);
-    if (cnk_broker_group_partitions(shard) > 0)
-        cnk_client_queue_survey(&s->queue);
+static void on_commits(cnk_service_task *task) {
+    survey *s = survey_of(task);
+    if (task->error || s->stopping)
+        end_group(task);
     else
-        queue_done(&s->queue);
+        measure(s, on_measured);
 }
 
 static bool stops_keys(const cnk_meta_image *image, cnk_text group) {
@@ -244,17 +195,9 @@ static void ask_group(survey *s, size_t group) {
 
     const cnk_coord_listed *listed = &s->list.call.ret_groups[group];
     s->group = group;
-    if (listed->type == CNK_GROUP_SHARE) {
-        cnk_arena_init(&s->arena, ARENA_CHUNK_BYTES, 0);
-        ask_queue(s, listed->id, (cnk_share_keys){0}, on_queue);
-        return;
-    }
-
-    s->offsets = (cnk_group_call){
-        .context = new_context(s),
-        .call = {.head = {.kind = CNK_GROUP_OFFSET_FETCH, .key = listed->id}, .generation = -1, .all_topics = true},
-        .partition = -1};
-    cnk_service_group(&s->task, &s->offsets, on_offsets);
+    begin_lag(s, listed->type);
+    cnk_service_lag_add_group(&s->task, &s->lag, listed->id, listed->type,
+                              listed->type == CNK_GROUP_SHARE ? on_measured : on_commits);
 }
 
 /* ---- topics with a retention.group ---------------------------------------------------------------------------------- */
@@ -281,56 +224,45 @@ static const cnk_meta_topic *kept_topic_after(cnk_shard *shard, const char *name
 }
 
 static void end_kept_topic(survey *s, bool is_known) {
-    if (is_known) add(s, QUEUES, s->queue.group, cnk_text_of(s->kept.name), s->kept.lag);
+    if (is_known) add(s, QUEUES, s->kept.group, cnk_text_of(s->kept.name), s->kept.lag);
     cnk_arena_free(&s->arena);
     cnk_service_sleep(&s->task, 0, ask_kept_topic);
 }
 
 static void on_kept_bounds(cnk_service_task *task) {
     survey *s = survey_of(task);
+    const cnk_group_lag *rows = s->lag.rows;
     bool is_known = task->error == 0;
 
-    for (size_t i = 0; is_known && i < s->bounds.part_count; i++) {
-        const cnk_list_offsets_part *part = &s->bounds.parts[i];
-        is_known = part->error == 0;
-        if (!is_known || part->offset <= part->start) continue;
+    for (size_t i = 0; is_known && i < s->lag.count; i++) {
+        const bool has_begun = rows[i].commit >= 0;
+        const cnk_lag lag = has_begun ? rows[i].lag : cnk_lag_of(-1, rows[i].start, rows[i].end);
 
-        s->kept.lag += (uint64_t)(part->offset - part->start);
-        s->next_sums.waiting += (uint64_t)(part->offset - part->start);
+        is_known = rows[i].error == 0;
+        s->kept.lag += (uint64_t)lag.total;
+        if (is_known && !has_begun) s->next_sums.waiting += (uint64_t)lag.total;
     }
     end_kept_topic(s, is_known);
 }
 
 static void on_kept_queue(cnk_service_task *task) {
     survey *s = survey_of(task);
-    cnk_list_offsets_part *parts = cnk_arena_alloc(&s->arena, ((size_t)s->kept.partitions + 1) * sizeof *parts);
-    bool is_known = parts && !s->stopping && (task->error == 0 || task->error == CHRONIK_EGROUPNOTFOUND);
-    size_t at = 0, count = 0;
-    while (at < s->queue.count && !cnk_text_is(s->queue.rows[at].topic, s->kept.name)) at++;
+    bool is_known = !s->stopping && (task->error == 0 || task->error == CHRONIK_EGROUPNOTFOUND);
+    const size_t stored = s->lag.count;
+    size_t at = 0;
 
     for (int32_t partition = 0; is_known && partition < s->kept.partitions; partition++) {
-        const cnk_queue_row *row = at < s->queue.count ? &s->queue.rows[at] : NULL;
-        const bool has_row = row && row->partition == partition && cnk_text_is(row->topic, s->kept.name);
-        at += has_row;
-        is_known = !has_row || row->error == 0;
-
-        if (has_row && row->counts.start >= 0)
-            s->kept.lag += (uint64_t)row->counts.lag;
+        const cnk_group_lag *rows = s->lag.rows;
+        if (at < stored && rows[at].partition == partition)
+            is_known = rows[at++].error == 0;
         else
-            parts[count++] =
-                (cnk_list_offsets_part){.route = {.topic = cnk_text_of(s->kept.name), .partition = partition},
-                                        .leader_epoch = -1,
-                                        .timestamp = CNK_OFFSET_BOUNDS};
+            is_known = cnk_service_lag_add(&s->lag, s->lag.only_topic, partition) != NULL;
     }
 
-    if (!is_known || count == 0) {
-        end_kept_topic(s, is_known);
-        return;
-    }
-
-    s->bounds = (cnk_list_offsets){.context = new_context(s), .parts = parts, .part_count = count};
-    s->context.anywhere = CNK_ANYWHERE_BROKER;
-    cnk_service_list_offsets(task, &s->bounds, on_kept_bounds);
+    if (is_known)
+        measure(s, on_kept_bounds);
+    else
+        end_kept_topic(s, false);
 }
 
 static void ask_kept_topic(cnk_service_task *task) {
@@ -345,13 +277,16 @@ static void ask_kept_topic(cnk_service_task *task) {
     s->kept.partitions = topic->partition_count;
     s->kept.lag = 0;
 
-    cnk_arena_init(&s->arena, ARENA_CHUNK_BYTES, 0);
+    begin_lag(s, CNK_GROUP_SHARE);
+    s->lag.only_topic = cnk_text_of(s->kept.name);
     cnk_copier memory = {&s->arena, 0};
-    const cnk_text group = cnk_copier_text(&memory, cnk_text_of(cnk_meta_retention_group(topic)));
+    s->kept.group = cnk_copier_text(&memory, cnk_text_of(cnk_meta_retention_group(topic)));
     if (memory.error)
         end_kept_topic(s, false);
+    else if (cnk_broker_group_partitions(task->shard) == 0)
+        cnk_service_sleep(task, 0, on_kept_queue);
     else
-        ask_queue(s, group, (cnk_share_keys){0}, on_kept_queue);
+        cnk_service_lag_add_group(task, &s->lag, s->kept.group, CNK_GROUP_SHARE, on_kept_queue);
 }
 
 /* ---- all groups ----------------------------------------------------------------------------------------------------- */
@@ -389,7 +324,8 @@ static void on_listed(cnk_service_task *task) {
 
 static void list_groups(survey *s, int32_t partition) {
     if (partition < cnk_broker_group_partitions(s->task.shard) && !s->stopping) {
-        s->list = (cnk_group_call){.context = new_context(s), .call.head.kind = CNK_GROUP_LIST, .partition = partition};
+        s->context = (cnk_context){.deadline_ns = now_ns(s) + patience_ms(s) * MS_NS};
+        s->list = (cnk_group_call){.context = &s->context, .call.head.kind = CNK_GROUP_LIST, .partition = partition};
         cnk_service_group(&s->task, &s->list, on_listed);
         return;
     }

@@ -10,10 +10,10 @@
  * Each phase can be repeated, and is after an error such as a change of leader. */
 #include "broker/schedule/op_schedule.h"
 #include "broker/service/metadata.h"
-#include "node/client/queue_survey.h"
+#include "broker/service/queue_survey.h"
+#include "links/link/receipt.h"
 #include "platform/base/json_writer.h"
 #include "schemas/registry/image.h"
-#include "links/link/receipt.h"
 #include "testkit/controls/changes.h"
 #include "testkit/controls/evidence.h"
 #include "testkit/controls/fault_controls.h"
@@ -42,7 +42,6 @@ typedef struct reset_call {
     testkit_restore restore;
     cnk_group_call deletion;
     cnk_queue_survey keys;
-    cnk_context keys_context;
     size_t group; /* the next to move or delete */
     cnk_writer question;
 } reset_call;
@@ -125,13 +124,6 @@ static void on_keys_freed(cnk_service_task *task) {
     if (!has_stumbled(r, error == CHRONIK_EGROUPNOTFOUND ? 0 : error)) change_next_group(r);
 }
 
-static void on_keys_done(cnk_queue_survey *keys) { cnk_service_task_end(keys->arg, keys->error, NULL); }
-
-static void cancel_keys(cnk_service_task *task) {
-    reset_call *r = cnk_api_call_of(task);
-    cnk_client_queue_survey_cancel(&r->keys);
-}
-
 /* A stopped job outlasts its record, and would stop its key in the next test. After a retry, the queue passes it as deleted.
  * Returns false if the group has no order. */
 static bool free_keys(reset_call *r, const testkit_group *g) {
@@ -139,18 +131,12 @@ static bool free_keys(reset_call *r, const testkit_group *g) {
     cnk_shard *shard = call->task.shard;
     if (!cnk_meta_group_settings(cnk_shard_image(shard), g->id).ordered) return false;
 
-    r->keys_context = *cnk_api_context(call, TESTKIT_OPERATION_MS);
-    r->keys = (cnk_queue_survey){.shard = shard,
-                                 .loop = cnk_shard_loop(shard),
-                                 .context = &r->keys_context,
+    r->keys = (cnk_queue_survey){.context = &call->caller.context,
                                  .patience_ms = TESTKIT_OPERATION_MS,
                                  .arena = &r->arena,
                                  .group = g->id,
-                                 .keys.action = CNK_KEYS_RETRY,
-                                 .done = on_keys_done,
-                                 .arg = &call->task};
-    cnk_service_task_begin(&call->task, cancel_keys, on_keys_freed);
-    cnk_client_queue_survey(&r->keys);
+                                 .keys.action = CNK_KEYS_RETRY};
+    cnk_service_queue_survey(&call->task, &r->keys, on_keys_freed);
     return true;
 }
 

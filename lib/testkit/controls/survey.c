@@ -204,13 +204,14 @@ static void on_bounds(cnk_service_task *task) {
         error = bound->error ? bound->error : bound->unconfirmed;
         p->start = bound->start;
         p->high_watermark = bound->high_watermark;
-        if (is_used) p->lag = bound->high_watermark - (p->committed > p->start ? p->committed : p->start);
+        if (is_used) p->lag = cnk_lag_readable(cnk_lag_of(p->committed, p->start, p->high_watermark));
     }
 
     s->partition = 0;
     if (!has_ended(s, error)) skip_markers(s);
 }
 
+/* Unlike a measured lag, `drained` needs ends that a majority has confirmed. */
 static void find_bounds(testkit_survey *s, collector *c, int error) {
     const testkit_group *g = c->group;
 
@@ -224,55 +225,18 @@ static void find_bounds(testkit_survey *s, collector *c, int error) {
     cnk_service_find_bounds(&s->control.call.task, &s->bounds, on_bounds);
 }
 
-static void take_offset(collector *c, cnk_text topic, int32_t number, int64_t offset) {
-    testkit_partition *p = offset >= 0 ? partition_of(c, topic, number) : NULL;
-    if (p) p->committed = offset;
-}
-
-static void on_offsets(cnk_service_task *task) {
-    testkit_survey *s = cnk_api_call_of(task);
-    collector c = collector_of(s);
-    const cnk_group_request *call = &s->op.call;
-
-    for (size_t t = 0; !task->error && t < call->topic_count; t++)
-        for (size_t i = 0; i < call->topics[t].offset_count; i++)
-            take_offset(&c, call->topics[t].name, call->topics[t].offsets[i].partition,
-                        call->topics[t].offsets[i].offset);
-    cnk_broker_group_end(&s->op);
-    find_bounds(s, &c, task->error);
-}
-
-static void on_share_offsets(cnk_service_task *task) {
+static void on_commits(cnk_service_task *task) {
     testkit_survey *s = cnk_api_call_of(task);
     collector c = collector_of(s);
     int error = task->error;
+    const cnk_group_lag *rows = s->commits.rows;
 
-    for (size_t i = 0; !error && i < s->shares.part_count; i++) {
-        const cnk_share_offset *part = &s->shares.parts[i];
-        error = part->error;
-        take_offset(&c, part->topic, part->partition, part->stored.start);
+    for (size_t i = 0; !error && i < s->commits.count; i++) {
+        testkit_partition *p = rows[i].commit >= 0 ? partition_of(&c, rows[i].topic, rows[i].partition) : NULL;
+        if (p) p->committed = rows[i].commit;
+        error = rows[i].error;
     }
-    cnk_broker_share_offsets_end(&s->shares);
     find_bounds(s, &c, error);
-}
-
-static void on_shares_done(cnk_share_offsets *op) { cnk_service_task_end(op->arg, op->error, NULL); }
-
-static void cancel_shares(cnk_service_task *task) {
-    testkit_survey *s = cnk_api_call_of(task);
-    cnk_broker_share_offsets_cancel(&s->shares);
-}
-
-static void ask_share_offsets(testkit_survey *s, cnk_text group) {
-    cnk_service_task *task = &s->control.call.task;
-
-    s->shares =
-        (cnk_share_offsets){.context = context_of(s), .group = group, .all = true, .done = on_shares_done, .arg = task};
-    cnk_service_task_limit(task, TESTKIT_OPERATION_MS);
-    cnk_service_task_begin(task, cancel_shares, on_share_offsets);
-
-    const int rc = cnk_broker_share_offsets(task->shard, &s->shares);
-    if (rc != CNK_PENDING) cnk_service_task_end(task, rc < 0 ? rc : s->shares.error, NULL);
 }
 
 /* ---- the members ---------------------------------------------------------------------------------------------------- */
@@ -313,14 +277,13 @@ static void on_described(cnk_service_task *task) {
         describe_next(s);
         return;
     }
-    if (c.group->type == CNK_GROUP_SHARE) {
-        ask_share_offsets(s, c.group->id);
-        return;
-    }
 
-    s->op = cnk_testkit_group_call(context_of(s), CNK_GROUP_OFFSET_FETCH, c.group->id);
-    s->op.call.all_topics = true;
-    cnk_testkit_group_ask(task, &s->op, on_offsets);
+    s->commits = (cnk_lag_survey){.context = &s->control.call.caller.context,
+                                  .patience_ms = TESTKIT_OPERATION_MS,
+                                  .arena = &s->arena,
+                                  .queue.stored_only = true};
+    cnk_service_task_limit(task, TESTKIT_OPERATION_MS);
+    cnk_service_lag_add_group(task, &s->commits, c.group->id, c.group->type, on_commits);
 }
 
 static void describe_next(testkit_survey *s) {

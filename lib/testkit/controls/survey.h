@@ -5,6 +5,7 @@
 #define CNK_CONTROLS_SURVEY_H
 
 #include "broker/core/broker.h"
+#include "broker/service/lag_survey.h"
 #include "testkit/controls/control.h"
 
 typedef struct testkit_partition {
@@ -16,8 +17,9 @@ typedef struct testkit_partition {
     /* These are known only in a survey with lag. */
     int64_t committed; /* -1: none. In a share group, the oldest unfinished offset */
     int64_t start, high_watermark;
-    int64_t
-        lag; /* 0 if only markers and aborted records are left, or if the group has had neither members nor a commit here */
+    /* The lag without its deleted part. It is 0 if only markers and aborted records are left, or if the group has had
+     * neither members nor a commit here. */
+    int64_t lag;
 } testkit_partition;
 
 typedef struct testkit_group {
@@ -44,7 +46,7 @@ typedef struct testkit_survey {
     cnk_writer open_txns; /* the ids of open transactions, each with a NUL behind it */
     /* survey.c's */
     bool has_facts;
-    cnk_share_offsets shares;
+    cnk_lag_survey commits;
     cnk_txn_call txn;
     cnk_arena arena;
     cnk_service_step *next;

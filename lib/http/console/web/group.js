@@ -10,7 +10,7 @@ import {
   countOrUnknown,
   filterInput,
   gapCards,
-  gapNote,
+  lagNotes,
   groupTable,
   limitNote,
   meter,
@@ -119,7 +119,7 @@ function partitionRows(group, waits) {
         !queue && row.committed < 0 && row.lag > 0
           ? softText(`up to ${formatCount(row.lag)}`)
           : countOrUnknown(row.lag),
-        gapNote(row),
+        ...lagNotes(row),
       ],
       meter(unread(row) / most, row.waits),
       unread(row) ? waits[`${row.topic}${row.partition}-${row.next}`] || '?' : '',

@@ -87,8 +87,10 @@ export async function rightsNote(resource, needed) {
   );
 }
 
-export const gapNote = ({ skipped }) =>
-  skipped > 0 && element('span.soft.wraps', ` (${formatCount(skipped)} of it is a gap)`);
+export const lagNotes = ({ deleted, skipped }) => [
+  deleted > 0 && element('span.soft.wraps', ` (${formatCount(deleted)} of it is deleted)`),
+  skipped > 0 && element('span.soft.wraps', ` (${formatCount(skipped)} of it is a gap)`),
+];
 
 function groupLag(group) {
   if (group.lag !== null && !group.partitions) {
@@ -96,7 +98,7 @@ function groupLag(group) {
   }
   return [
     countOrUnknown(group.lag),
-    gapNote(group),
+    ...lagNotes(group),
     group.uncommitted > 0 &&
       element('span.soft.wraps', ` and up to ${formatCount(group.uncommitted_messages)} without a commit`),
   ];

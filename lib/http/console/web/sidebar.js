@@ -6,8 +6,8 @@ import { byId, element, updateChildren } from './dom.js';
 import { formatBytes, formatCompact, formatCount, plural } from './format.js';
 import { loadModule } from './loader.js';
 
-// A group's or a partition's lag, without the offsets that a recovery has skipped.
-export const unread = ({ lag, skipped = 0 }) => lag - skipped;
+// A group's or a partition's lag, without the offsets that are deleted, or that a recovery has skipped.
+export const unread = ({ lag, deleted = 0, skipped = 0 }) => lag - deleted - skipped;
 
 export const isBehind = (group, time) =>
   unread(group) > 0 &&

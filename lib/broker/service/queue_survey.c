@@ -1,9 +1,10 @@
 /* See queue_survey.h. The stored state gives the counts. A leader that has the queue in memory replaces them with its own. */
-#include "node/client/queue_survey.h"
+#include "broker/service/queue_survey.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/shard/op_shard.h"
 #include "platform/problem/kinds.h"
 #include "replication/meta/group_settings.h"
 
@@ -12,20 +13,22 @@ enum { LAG_FIGURES = 4, INDEX_MS = 1000 };
 
 typedef struct cnk_survey_lane lane;
 
-const char *const cnk_client_queue_figure_names[CNK_QUEUE_FIGURES] = {"waiting", "locked",  "delayed", "archiving",
-                                                                      "behind",  "stopped", "keyless"};
+const char *const cnk_service_queue_figure_names[CNK_QUEUE_FIGURES] = {"waiting", "locked",  "delayed", "archiving",
+                                                                       "behind",  "stopped", "keyless"};
 
-size_t cnk_client_queue_figure_count(const cnk_queue_survey *s) { return s->ordered ? CNK_QUEUE_FIGURES : LAG_FIGURES; }
+size_t cnk_service_queue_figure_count(const cnk_queue_survey *s) {
+    return s->ordered ? CNK_QUEUE_FIGURES : LAG_FIGURES;
+}
 
-int64_t cnk_client_queue_figure(const cnk_share_counts *counts, size_t which) {
+int64_t cnk_service_queue_figure(const cnk_share_counts *counts, size_t which) {
     const int64_t figures[CNK_QUEUE_FIGURES] = {counts->waiting, counts->locked,  counts->delayed, counts->archiving,
                                                 counts->behind,  counts->stopped, counts->keyless};
     return figures[which];
 }
 
 static void renew_deadline(cnk_queue_survey *s, uint64_t wait_ms) {
-    if (s->patience_ms)
-        s->context->deadline_ns = s->loop->ops->now_ns(s->loop->self) + (s->patience_ms + wait_ms) * 1000000;
+    const chronik_loop *loop = cnk_shard_loop(s->shard);
+    if (s->patience_ms) s->context->deadline_ns = loop->ops->now_ns(loop->self) + (s->patience_ms + wait_ms) * 1000000;
 }
 
 static cnk_text keep(cnk_queue_survey *s, cnk_text text) {
@@ -151,7 +154,7 @@ static void on_counts(cnk_share_op *op) {
 
     if (has_only_indexed && !s->error) ask(s, l, row);
     ask_next(s, l);
-    if (--s->open == 0) s->done(s);
+    if (--s->open == 0) cnk_service_task_end(s->task, s->error, NULL);
 }
 
 /* ---- the stored state ------------------------------------------------------------------------------------------- */
@@ -192,10 +195,25 @@ static void on_offsets(cnk_share_offsets *op) {
     if (!s->error) qsort(s->rows, s->count, sizeof *s->rows, by_place);
     renew_deadline(s, s->keys.action ? CNK_SURVEY_KEYS_MS : 0);
     for (size_t i = 0; i < CNK_SURVEY_LANES && !s->stored_only; i++) ask_next(s, &s->lanes[i]);
-    if (s->open == 0) s->done(s);
+    if (s->open == 0) cnk_service_task_end(s->task, s->error, NULL);
 }
 
-void cnk_client_queue_survey(cnk_queue_survey *s) {
+static void cancel(cnk_service_task *task) {
+    cnk_queue_survey *s = task->op;
+    s->error = CHRONIK_ECANCELED;
+    cnk_broker_share_offsets_cancel(&s->offsets);
+    for (size_t i = 0; i < CNK_SURVEY_LANES; i++)
+        if (s->lanes[i].row) cnk_broker_share_cancel(&s->lanes[i].op);
+}
+
+void cnk_service_queue_survey(cnk_service_task *task, cnk_queue_survey *s, cnk_service_step *next) {
+    cnk_service_task_begin(task, cancel, next);
+    task->op = s;
+    s->task = task;
+    s->shard = task->shard;
+    s->error = 0;
+    s->count = s->next = 0;
+
     const cnk_group_settings settings = cnk_meta_group_settings(cnk_shard_image(s->shard), s->group);
     s->ordered = settings.ordered;
     s->stops_keys = settings.ordered && !settings.skips_failed;
@@ -206,11 +224,4 @@ void cnk_client_queue_survey(cnk_queue_survey *s) {
     const int rc = cnk_broker_share_offsets(s->shard, &s->offsets);
     if (rc < 0) s->error = rc;
     if (rc != CNK_PENDING) on_offsets(&s->offsets);
-}
-
-void cnk_client_queue_survey_cancel(cnk_queue_survey *s) {
-    s->error = CHRONIK_ECANCELED;
-    cnk_broker_share_offsets_cancel(&s->offsets);
-    for (size_t i = 0; i < CNK_SURVEY_LANES; i++)
-        if (s->lanes[i].row) cnk_broker_share_cancel(&s->lanes[i].op);
 }

@@ -1,10 +1,11 @@
 /* Counts the records of a share group in each of its partitions, from any node. In an ordered group it can also list, retry or
  * skip keys there. The shard's thread. */
-#ifndef CNK_CLIENT_QUEUE_SURVEY_H
-#define CNK_CLIENT_QUEUE_SURVEY_H
+#ifndef CNK_SERVICE_QUEUE_SURVEY_H
+#define CNK_SERVICE_QUEUE_SURVEY_H
 
-#include "broker/core/broker.h"
 #include "broker/delivery/op_share.h"
+#include "broker/request/op_share_offsets.h"
+#include "broker/service/task.h"
 #include "platform/base/mem.h"
 
 enum { CNK_SURVEY_LANES = 16, CNK_QUEUE_FIGURES = 7, CNK_SURVEY_KEYS_MS = 10000 };
@@ -24,8 +25,6 @@ typedef struct cnk_queue_row {
 
 typedef struct cnk_queue_survey {
     /* asked */
-    cnk_shard *shard;
-    const chronik_loop *loop;
     cnk_context *context; /* with patience_ms, each step sets its deadline */
     uint32_t patience_ms;
     cnk_arena *arena;
@@ -37,14 +36,14 @@ typedef struct cnk_queue_survey {
     cnk_share_keys keys;
     cnk_text keys_topic;    /* only this topic gets the action; p NULL: each does */
     int32_t keys_partition; /* with keys_topic: only this partition; -1: each */
-    void (*done)(struct cnk_queue_survey *survey);
-    void *arg;
     /* answered */
+    cnk_shard *shard; /* the task's */
     int error;
     bool ordered, stops_keys; /* the group has share.order=key; and a job that fails for good stops its key */
     cnk_queue_row *rows;      /* sorted, in the arena; only topics that the user may describe */
     size_t count;
     /* private */
+    cnk_service_task *task;
     cnk_share_offsets offsets;
     struct cnk_survey_lane {
         cnk_share_op op;
@@ -52,20 +51,19 @@ typedef struct cnk_queue_survey {
         cnk_queue_row *row; /* NULL: idle */
     } lanes[CNK_SURVEY_LANES];
     size_t next, open;
-    cnk_member_description *members; /* stalled_members.c */
+    cnk_member_description *members; /* client/stalled_members.c */
     size_t member_count;
 } cnk_queue_survey;
 
-/* Runs the survey, and calls `done` once, perhaps from inside. The caller checks the right to describe the group. */
-void cnk_client_queue_survey(cnk_queue_survey *survey);
-/* Cancels the survey's operations, and sets its error to ECANCELED. */
-void cnk_client_queue_survey_cancel(cnk_queue_survey *survey);
+/* Runs the survey, or runs it again. Its error is also the task's.
+ * A cancel gives ECANCELED. The caller checks the right to describe the group. */
+void cnk_service_queue_survey(cnk_service_task *task, cnk_queue_survey *survey, cnk_service_step *next);
 
 /* The parts of a queue's lag, and then the figures of an ordered queue, by the names that all answers use. */
-extern const char *const cnk_client_queue_figure_names[CNK_QUEUE_FIGURES];
+extern const char *const cnk_service_queue_figure_names[CNK_QUEUE_FIGURES];
 /* Returns how many of those names apply to the surveyed group. */
-size_t cnk_client_queue_figure_count(const cnk_queue_survey *survey);
+size_t cnk_service_queue_figure_count(const cnk_queue_survey *survey);
 /* Returns the figure that has this index among those names. */
-int64_t cnk_client_queue_figure(const cnk_share_counts *counts, size_t which);
+int64_t cnk_service_queue_figure(const cnk_share_counts *counts, size_t which);
 
 #endif
