@@ -189,5 +189,5 @@ uint64_t cnk_sql_hash(uint64_t seed, const void *bytes, size_t len) {
         rest = (uint64_t)cnk_load_le32(p) << 32 | cnk_load_le32(p + len - 4);
     else if (len > 0)
         rest = (uint64_t)p[0] << 16 | (uint64_t)p[len / 2] << 8 | p[len - 1];
-    return mix(hash ^ rest);
+    return mix(mix(hash ^ rest)); /* with one round, consecutive integers share few values of the low bits */
 }
