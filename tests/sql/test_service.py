@@ -117,6 +117,7 @@ def test_rights_and_turns(d):
         for request, body in (
             ('POST /_sql', 'SELECT 1 FROM mine, latest(listed)'),
             ('POST /_sql/explain', 'SELECT * FROM listed'),
+            ('POST /_sql', 'SELECT _offset FROM listed LIMIT 0'),
             ('GET /_sql/describe/listed', None),
         ):
             refused(ask(b, request, BOB, body), 403, 'READ', 'listed')

@@ -14,6 +14,7 @@ typedef struct sql_catalog {
     bool is_typed;
     bool has_session;      /* see session.h */
     bool only_lists;       /* no statement reads its tables, so they need no more than their columns */
+    bool skips_samples;    /* see cnk_sql_sample_is_needless */
     bool is_declaring;     /* SQLite compiles our own CREATE TABLE, which the authorizer lets pass */
     bool is_per_partition; /* as in its tables */
     bool has_odd_join;     /* an alias before JOIN is a word that DuckDB reads as a kind of join */

@@ -221,10 +221,21 @@ static void on_call(sqlite3_context *to, int count, sqlite3_value **args) {
     if (!cnk_sql_ok(it->budget)) sqlite3_result_error_code(to, SQLITE_ERROR);
 }
 
-int cnk_sql_functions_add(sqlite3 *db, sql_catalog *c) {
+/* In any case, since an operator such as LIKE calls its function too. */
+static bool occurs(const char *name, const char *text) {
+    char pattern[32] = "%";
+    memcpy(cnk_mempcpy(pattern + 1, name, strlen(name)), "%", 2);
+    return sqlite3_strlike(pattern, text, 0) == 0;
+}
+
+int cnk_sql_functions_add(sqlite3 *db, sql_catalog *c, const char *text) {
     binding *bindings = cnk_sql_pool_take(c->budget, &c->pool, OUR_COUNT * sizeof *bindings);
-    int rc = bindings ? cnk_sql_percentile_add(db, c->budget) : SQLITE_NOMEM;
+    if (!bindings) return SQLITE_NOMEM;
+
+    int rc = occurs("percentile", text) ? cnk_sql_percentile_add(db, c->budget) : SQLITE_OK;
     for (size_t i = 0; rc == SQLITE_OK && i < OUR_COUNT; i++) {
+        if (!occurs(ours[i].name, text)) continue;
+
         bindings[i] = (binding){&ours[i], c->budget};
         for (int count = ours[i].count_min; rc == SQLITE_OK && count <= ours[i].count_max; count++)
             rc = sqlite3_create_function(db, ours[i].name, count, SQLITE_UTF8 | SQLITE_DETERMINISTIC, &bindings[i],

@@ -5,8 +5,9 @@
 #include "sql/engine/catalog.h"
 
 struct sqlite3;
-int cnk_sql_functions_add(struct sqlite3 *db, sql_catalog *c); /* returns SQLite's code */
-const char *cnk_sql_function_at(size_t n);                     /* NULL: no more */
+/* Adds our functions whose names occur in the text. Returns SQLite's code. */
+int cnk_sql_functions_add(struct sqlite3 *db, sql_catalog *c, const char *text);
+const char *cnk_sql_function_at(size_t n); /* NULL: no more */
 bool cnk_sql_function_is_offered(const char *name);
 
 #endif

@@ -20,6 +20,7 @@
 #include "sql/engine/reading.h"
 #include "sql/engine/reruns.h"
 #include "sql/engine/rewrite.h"
+#include "sql/engine/sample.h"
 #include "sql/engine/sandbox.h"
 #include "sql/engine/typer.h"
 #include "sql/engine/system.h"
@@ -43,24 +44,28 @@ static bool succeeds(sql_program *p, int rc) {
 static bool translate(sql_program *p, const cnk_sql_request *r) {
     sql_tree *t = &p->tree;
     if (r->off & CNK_SQL_NO_PARSER) return cnk_sql_buffer_add(t->budget, &p->written.text, r->text.p, r->text.len + 1);
-    return cnk_sql_parse(t) && cnk_sql_view_begin(t) && cnk_sql_bind(t) && cnk_sql_encoded_rewrite(t) &&
-           cnk_sql_view_end(t) && cnk_sql_own_fields_add(t) && cnk_sql_volatile_share(t) &&
-           cnk_sql_rewrite_rollups(t) && cnk_sql_rewrite_qualify(t) &&
+    if (!cnk_sql_parse(t)) return false;
+
+    t->catalog->skips_samples = cnk_sql_sample_is_needless(t);
+    return cnk_sql_view_begin(t) && cnk_sql_bind(t) && cnk_sql_encoded_rewrite(t) && cnk_sql_view_end(t) &&
+           cnk_sql_own_fields_add(t) && cnk_sql_volatile_share(t) && cnk_sql_rewrite_rollups(t) &&
+           cnk_sql_rewrite_qualify(t) &&
            (t->dialect == CNK_SQL_UNTYPED || (cnk_sql_type_tree(t) && cnk_sql_rewrite_joins(t)));
 }
 
-static bool add_runtime(sql_program *p) {
+static bool add_runtime(sql_program *p, const char *text) {
     if (p->tree.dialect == CNK_SQL_UNTYPED) return true;
     p->runtime = cnk_sql_runtime_new(p->tree.budget, p->tree.dialect == CNK_SQL_RELEASED);
     if (p->runtime) cnk_sql_runtime_watch(p->runtime, p->tree.catalog);
-    return succeeds(p, p->runtime ? cnk_sql_runtime_attach(p->runtime, p->db) : SQLITE_NOMEM) &&
+    return succeeds(p, p->runtime ? cnk_sql_runtime_attach(p->runtime, p->db, text) : SQLITE_NOMEM) &&
            succeeds(p, cnk_sql_hashed_declare(&p->tree, p->db)) &&
            (!p->tree.has_volatile || succeeds(p, cnk_sql_once_declare(p->tree.catalog, p->db)));
 }
 
 static void close_database(sql_program *p) {
+    const bool may_keep = !p->tree.hashed;
     sqlite3_finalize(p->statement);
-    sqlite3_close(p->db);
+    if (p->db) cnk_sql_sandbox_close(p->tree.catalog, p->tree.request->off, may_keep, p->db);
     cnk_sql_runtime_free(p->runtime);
     cnk_sql_vtabs_free(&p->vtabs);
     p->statement = NULL;
@@ -77,8 +82,9 @@ static bool compile(sql_program *p, sql_catalog *c, unsigned off) {
     const bool is_guarded = !(off & CNK_SQL_NO_READONLY);
     cnk_sql_vtabs_init(&p->vtabs, c, &p->written, off);
     return (!is_guarded || cnk_sql_sandbox_admits_text(c->budget, cnk_text_of(text))) &&
-           succeeds(p, cnk_sql_sandbox_open(c, off, &p->db)) && succeeds(p, cnk_sql_vtabs_declare(&p->vtabs, p->db)) &&
-           add_runtime(p) && succeeds(p, sqlite3_prepare_v2(p->db, text, -1, &p->statement, &rest)) &&
+           succeeds(p, cnk_sql_sandbox_open(c, text, off, &p->db)) &&
+           succeeds(p, cnk_sql_vtabs_declare(&p->vtabs, p->db)) && add_runtime(p, text) &&
+           succeeds(p, sqlite3_prepare_v2(p->db, text, -1, &p->statement, &rest)) &&
            (!is_guarded || cnk_sql_sandbox_admits(c->budget, p->statement, rest));
 }
 

@@ -210,9 +210,11 @@ static void on_final(sqlite3_context *to) {
     aggregate_phase(to, SQL_FREE, 0, NULL);
 }
 
-static int add_aggregate(sqlite3 *db, aggregate *a, size_t section, size_t row) {
+static int add_aggregate(sqlite3 *db, aggregate *a, size_t section, size_t row, const char *text) {
     char name[SQL_AGGREGATE_NAME_BYTES];
     cnk_sql_aggregate_name(section, row, a->is_window, name);
+    if (!strstr(text, name)) return SQLITE_OK;
+
     return sqlite3_create_window_function(db, name, -1, SQLITE_UTF8 | SQLITE_DETERMINISTIC, a, on_step, on_final,
                                           a->is_window ? on_value : NULL, a->is_window ? on_inverse : NULL, NULL);
 }
@@ -233,7 +235,7 @@ static void on_elements(sqlite3_context *to, int argc, sqlite3_value **argv) {
     sqlite3_result_value(to, argv[0]);
 }
 
-int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db) {
+int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db, const char *text) {
     const int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC;
     const sql_section *section;
     aggregate *a = r->aggregates;
@@ -248,7 +250,7 @@ int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db) {
             if (!(f->flags & SQL_AGGREGATE) || !f->run) continue;
             CNK_ASSERT(a < r->aggregates + sizeof r->aggregates / sizeof *a);
             *a = (aggregate){r, f, k % 2};
-            rc = add_aggregate(db, a++, i, k / 2);
+            rc = add_aggregate(db, a++, i, k / 2, text);
         }
     return rc;
 }

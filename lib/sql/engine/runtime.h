@@ -16,8 +16,8 @@ struct sqlite3;
 
 /* In the released dialect, LIKE, substr() and random() keep SQLite's meaning. Returns NULL without memory. */
 sql_runtime *cnk_sql_runtime_new(sql_budget *b, bool is_released);
-/* Adds the functions to the database, and returns SQLite's code. */
-int cnk_sql_runtime_attach(sql_runtime *r, struct sqlite3 *db);
+/* Adds the functions to the database, but only the aggregates that the text calls. Returns SQLite's code. */
+int cnk_sql_runtime_attach(sql_runtime *r, struct sqlite3 *db, const char *text);
 /* Lets the readings note their values in the equalities of the catalog, which is borrowed. */
 void cnk_sql_runtime_watch(sql_runtime *r, struct sql_catalog *c);
 /* Call it after the database is closed. NULL-safe. */

@@ -7,6 +7,7 @@
 #include "sql/engine/guess.h"
 #include "sql/engine/pg_types.h"
 #include "sql/engine/stored_types.h"
+#include "sql/engine/tree.h"
 
 static unsigned type_bit(cnk_json_type type, cnk_text text) {
     switch (type) {
@@ -147,6 +148,38 @@ static void declare_by_topic(sql_budget *b, sql_table *t, const cnk_sql_topic *t
     }
 }
 
+/* A comparison of keys needs their format, so `_key` may only be a result. */
+bool cnk_sql_sample_is_needless(sql_tree *t) {
+    static const char *const parts[] = {"_topic", "_partition", "_offset", "_timestamp", "_value", "_headers"};
+    const sql_select *s = t->query->first;
+    const cnk_sql_request *r = t->request;
+    if (!t->budget->is_checked || r->for_view || r->defines_view || t->queries->next || s->next) return false;
+    if (!s->from || s->from->next || s->from->kind != FROM_NAME) return false;
+
+    size_t needless = 0;
+    for (size_t i = 0; i < s->results.count; i++) {
+        if (s->results.at[i]->kind == EXPR_STAR) return false;
+
+        const sql_expr *value = cnk_sql_expr_value(s->results.at[i]);
+        needless += value->kind == EXPR_NAME && strcmp(value->name, "_key") == 0;
+    }
+    for (size_t i = 0; i < t->names.count; i++)
+        for (size_t k = 0; k < sizeof parts / sizeof *parts; k++)
+            needless += strcmp(t->names.at[i]->name, parts[k]) == 0;
+    return needless == t->names.count;
+}
+
+/* The host still checks that the statement may read the topic, even if no scan follows. */
+static bool sample_nothing(sql_budget *b, sql_table *t) {
+    sql_feed feed = {.budget = b, .scan = cnk_sql_scan_of(t, (sql_columns){NULL, 0})};
+    feed.scan.about.sample = true;
+    feed.scan.about.partition_max = -1;
+
+    (void)cnk_sql_feed_open(&feed);
+    cnk_sql_feed_close(&feed);
+    return cnk_sql_ok(b);
+}
+
 /* In a session, the option's columns are the table's first facts, and the only ones that `*` shows. */
 bool cnk_sql_sample_declared(const sql_catalog *c, sql_table *t) {
     sql_budget *b = c->budget;
@@ -164,6 +197,7 @@ bool cnk_sql_sample_declared(const sql_catalog *c, sql_table *t) {
 
     const size_t count = t->fact_count;
     if (!cnk_sql_ok(b) || (count > 0 && c->only_lists)) return cnk_sql_ok(b);
+    if (c->skips_samples) return sample_nothing(b, t);
     if (!cnk_sql_sample(b, t) || count == 0) return cnk_sql_ok(b);
     for (size_t i = count; i < t->fact_count; i++) t->facts[i].is_shown = false;
     t->shown_count = count;

@@ -15,4 +15,8 @@ void cnk_sql_sample_decoded_keys(sql_budget *b, sql_table *t);
 /* Returns the host's description of a topic that exists; zeros if it gives none. */
 cnk_sql_topic cnk_sql_topic_named(const sql_budget *b, const char *name);
 
+struct sql_tree;
+/* Returns whether a parsed statement means the same, whatever its topic's sample has. */
+bool cnk_sql_sample_is_needless(struct sql_tree *t);
+
 #endif

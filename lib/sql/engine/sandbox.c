@@ -2,7 +2,9 @@
 #include "sql/engine/sandbox.h"
 
 #include <sqlite3.h>
+#include <stdatomic.h>
 
+#include "platform/base/assert.h"
 #include "sql/engine/convert.h"
 #include "sql/engine/datum.h"
 #include "sql/engine/functions.h"
@@ -14,6 +16,7 @@
 
 enum { EXPRESSION_DEPTH_MAX = 400, PARAMETERS_MAX = 32766, ARGUMENTS_MAX = 127, PROGRESS_STEPS = 16, STEP_NS = 10 };
 enum { COPY_NS_PER_KIB = 250, SCAN_NS_PER_KIB = 8000 }; /* the most that one step takes for a value */
+enum { IDLE_MAX = 4, DATABASE_BYTES = 24 << 10 /* about as much as an idle one has */ };
 
 static bool refuse(sql_budget *b) {
     return cnk_sql_fail(b, CHRONIK_EINVAL, "a query is one SELECT. To change a topic, produce to it");
@@ -81,15 +84,23 @@ int cnk_sql_sandbox_weigh(sql_budget *b, sqlite3_stmt *program, size_t text_byte
     return rc;
 }
 
-int cnk_sql_sandbox_open(sql_catalog *c, unsigned off, sqlite3 **ret_db) {
-    const char *modules[] = {"json_each", "json_tree", NULL};
+/* ---- databases ------------------------------------------------------------------------------------------------------ */
+
+/* Idle databases of the process. Each has no table and no statement. Its functions point to freed memory, but the next
+ * statement replaces all that it names. */
+static _Atomic(sqlite3 *) idle[IDLE_MAX];
+
+static void drop_tables(sqlite3 *db) { sqlite3_drop_modules(db, (const char *[]){"json_each", "json_tree", NULL}); }
+
+static int open_new(unsigned off, sqlite3 **ret_db) {
     /* Some builds of SQLite always read a name as a URI. Where a test allows ATTACH, all must, so that it tries the worst. */
     const int uri = off & CNK_SQL_NO_READONLY ? SQLITE_OPEN_URI : 0;
     const int rc = sqlite3_open_v2(":memory:", ret_db,
                                    SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX | uri, NULL);
     if (rc != SQLITE_OK) return rc;
+
     sqlite3 *db = *ret_db;
-    sqlite3_drop_modules(db, modules);
+    drop_tables(db);
     sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL);
     sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 0, NULL);
     sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, 0, NULL);
@@ -99,8 +110,35 @@ int cnk_sql_sandbox_open(sql_catalog *c, unsigned off, sqlite3 **ret_db) {
     sqlite3_limit(db, SQLITE_LIMIT_VARIABLE_NUMBER, PARAMETERS_MAX);
     sqlite3_limit(db, SQLITE_LIMIT_FUNCTION_ARG, ARGUMENTS_MAX);
     sqlite3_limit(db, SQLITE_LIMIT_WORKER_THREADS, 0);
-    sqlite3_progress_handler(db, PROGRESS_STEPS, on_progress, c->budget);
     if (!(off & CNK_SQL_NO_READONLY)) sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 0);
-    if (!(off & CNK_SQL_NO_AUTHORIZER)) sqlite3_set_authorizer(db, authorize, c);
-    return cnk_sql_functions_add(db, c);
+    return SQLITE_OK;
+}
+
+static bool has_all_guards(unsigned off) { return !(off & ~(unsigned)(CNK_SQL_NO_PUSHDOWN | CNK_SQL_NO_GROUPING)); }
+
+int cnk_sql_sandbox_open(sql_catalog *c, const char *text, unsigned off, sqlite3 **ret_db) {
+    *ret_db = NULL;
+    for (size_t i = 0; i < IDLE_MAX && !*ret_db && c->is_typed && has_all_guards(off); i++)
+        *ret_db = atomic_exchange(&idle[i], NULL);
+    if (*ret_db && !cnk_sql_charge(c->budget, DATABASE_BYTES)) return SQLITE_NOMEM;
+
+    const int rc = *ret_db ? SQLITE_OK : open_new(off, ret_db);
+    if (rc != SQLITE_OK) return rc;
+
+    sqlite3_progress_handler(*ret_db, PROGRESS_STEPS, on_progress, c->budget);
+    if (!(off & CNK_SQL_NO_AUTHORIZER)) sqlite3_set_authorizer(*ret_db, authorize, c);
+    return cnk_sql_functions_add(*ret_db, c, text);
+}
+
+void cnk_sql_sandbox_close(sql_catalog *c, unsigned off, bool may_keep, sqlite3 *db) {
+    if (may_keep && cnk_sql_ok(c->budget) && c->is_typed && has_all_guards(off)) {
+        CNK_ASSERT(!sqlite3_next_stmt(db, NULL));
+        drop_tables(db);
+        for (size_t i = 0; i < IDLE_MAX && cnk_sql_ok(c->budget); i++)
+            if (atomic_compare_exchange_strong(&idle[i], &(sqlite3 *){NULL}, db)) {
+                (void)cnk_sql_charge(c->budget, -DATABASE_BYTES);
+                return;
+            }
+    }
+    sqlite3_close(db);
 }

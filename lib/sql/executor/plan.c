@@ -69,6 +69,7 @@ static bool is_newer(const cnk_service_bound *bounds, int32_t a, int32_t b) {
 static int sample_next(executor_plan *p, chronik_error *err) {
     const cnk_service_bound *bounds = p->topic->bounds;
     int32_t next = -1, failed = -1;
+    if (p->scan->partition_max < 0) return 0;
     if (p->sampled_partitions >= SAMPLE_PARTITIONS_MIN && p->sampled_offsets >= CNK_SQL_SAMPLE_RECORDS) return 0;
     for (int32_t i = 0; i < p->topic->meta->partition_count; i++) {
         if (bounds[i].error) failed = i;
