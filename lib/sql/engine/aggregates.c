@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "sql/engine/arithmetic.h"
+#include "sql/engine/groups.h"
 #include "sql/engine/interval.h"
 #include "sql/engine/lexer.h"
 
@@ -258,6 +259,19 @@ static void only(sql_call *c) {
                        (int)cnk_sql_prefix_bytes(name, 40), name.p);
 }
 
+static void counting_distinct(sql_call *c) {
+    static const uint16_t only_key = 0;
+    sql_groups **values = c->state;
+
+    if (c->phase == SQL_ADD) {
+        const cnk_sql_value v = cnk_sql_value_canonical(c->args[0]);
+        if (!*values) *values = cnk_sql_groups_new(c->budget, &(sql_grouping){.keys = {&only_key, 1}});
+        if (*values) (void)cnk_sql_groups_add(*values, &v);
+    }
+    if (c->phase == SQL_RESULT) c->result = cnk_sql_integer(*values ? cnk_sql_groups_count(*values) : 0);
+    if (c->phase == SQL_FREE) cnk_sql_groups_free(*values);
+}
+
 enum { GROUPS = SQL_AGGREGATE, FAILS = SQL_AGGREGATE | SQL_CAN_FAIL, CHECKS = FAILS | SQL_TAKES_NULL | SQL_INTERNAL };
 
 /* clang-format off */
@@ -286,6 +300,7 @@ static const sql_function rows[] = {
     {"var_pop", "numeric -> fraction", spreading, 0, FAILS, "var_pop(x * 3)", "14.0", NULL},
     {" only", "all, text -> all", only, 1, CHECKS, "SELECT a, b GROUP BY a", NULL, NULL},
     {" single", "all -> all", only, 0, CHECKS, "(SELECT a FROM t)", NULL, NULL},
+    {" count_distinct", "all -> integer", counting_distinct, 0, GROUPS | SQL_INTERNAL, "count(DISTINCT a)", NULL, NULL},
 };
 
 

@@ -7,7 +7,7 @@
 
 #include "sql/engine/spool.h"
 
-enum { CHUNK_BYTES_MAX = 4096, SLOTS_MIN = 16 };
+enum { CHUNK_BYTES_MAX = 4096, SLOTS_MIN = 16, CACHE_SHARE = 8 /* of the memory */ };
 
 typedef struct chunk {
     struct chunk *next; /* a ring */
@@ -210,21 +210,29 @@ static bool grow_table(sql_groups *g) {
     return true;
 }
 
-static group *group_of(sql_groups *g, const uint8_t *key, size_t len) {
-    if (2 * g->count == g->slot_count && !grow_table(g)) return NULL;
-    const uint32_t hash = (uint32_t)cnk_sql_hash((uintptr_t)g, key, len);
+/* Returns the slot of these keys, or else the free slot for them. */
+static inline slot *slot_of(const sql_groups *g, const uint8_t *key, size_t len, uint32_t hash) {
     size_t at = hash & (g->slot_count - 1);
     for (; g->slots[at].number; at = (at + 1) & (g->slot_count - 1)) {
         if (g->slots[at].hash != hash) continue;
-        group *it = g->items[g->slots[at].number - 1].group;
-        if (it->key_len == len && memcmp(it->key, key, len) == 0) return it;
+        const group *it = g->items[g->slots[at].number - 1].group;
+        if (it->key_len == len && memcmp(it->key, key, len) == 0) break;
     }
+    return &g->slots[at];
+}
+
+static group *group_of(sql_groups *g, const uint8_t *key, size_t len) {
+    if (2 * g->count == g->slot_count && !grow_table(g)) return NULL;
+    const uint32_t hash = (uint32_t)cnk_sql_hash((uintptr_t)g, key, len);
+    slot *found = slot_of(g, key, len, hash);
+    if (found->number) return g->items[found->number - 1].group;
+
     group *it = cnk_sql_pool_take(g->budget, &g->pool, offsetof(group, key) + len);
     if (!it) return NULL;
     it->key_len = (uint32_t)len;
     memcpy(it->key, key, len);
     g->items[g->count++].group = it;
-    g->slots[at] = (slot){hash, (uint32_t)g->count};
+    *found = (slot){hash, (uint32_t)g->count};
     return it;
 }
 
@@ -248,12 +256,18 @@ static bool add_chunk(sql_groups *g, group *it, size_t needed) {
 static bool is_full(const sql_groups *g) {
     const sql_budget *b = g->budget;
     const int64_t bytes = (int64_t)(g->pool.bytes + g->slot_count * (sizeof(slot) + sizeof(item) / 2));
+    if (g->how.is_cache) return bytes > (b->spill_bytes - b->bytes) / CACHE_SHARE;
     return bytes > (b->spill_bytes - b->bytes) / 4 * 3 && bytes > b->spill_bytes / 64;
 }
 
 bool cnk_sql_groups_add(sql_groups *g, const cnk_sql_value *row) {
     sql_buffer *packed = &g->packed;
-    if (is_full(g) && !write_run(g)) return false;
+    if (is_full(g)) {
+        if (g->how.is_cache)
+            drop_table(g);
+        else if (!write_run(g))
+            return false;
+    }
     packed->len = 0;
     group *it = cnk_sql_pack(g->budget, packed, row, g->how.keys) ? group_of(g, packed->p, packed->len) : NULL;
     if (!it) return false;
@@ -273,6 +287,17 @@ bool cnk_sql_groups_add(sql_groups *g, const cnk_sql_value *row) {
 }
 
 /* ---- reading -------------------------------------------------------------------------------------------------------- */
+
+bool cnk_sql_groups_find(sql_groups *g, cnk_sql_value *row) {
+    sql_buffer *key = &g->packed;
+    key->len = 0;
+    if (!g->count || !cnk_sql_pack(g->budget, key, row, g->how.keys) || !cnk_sql_work(g->budget, 30 + key->len))
+        return false;
+
+    const slot *found = slot_of(g, key->p, key->len, (uint32_t)cnk_sql_hash((uintptr_t)g, key->p, key->len));
+    if (found->number) cnk_sql_unpack(g->items[found->number - 1].group->last->next->bytes, row, g->how.others);
+    return found->number != 0;
+}
 
 static bool run_is_before(const sql_groups *g, const run *a, const run *b) {
     if (!a->entry || !b->entry) return a->entry != NULL;
@@ -302,6 +327,23 @@ bool cnk_sql_groups_sort(sql_groups *g) {
         advance(g, i);
     }
     return cnk_sql_ok(g->budget);
+}
+
+int64_t cnk_sql_groups_count(sql_groups *g) {
+    sql_buffer *last = &g->packed;
+    int64_t count = 0;
+    if (g->run_count == 0) return (int64_t)g->count;
+
+    for (bool ok = cnk_sql_groups_sort(g); ok && g->runs[0].entry; advance(g, 0)) {
+        const uint8_t *key = g->runs[0].entry, *end = key;
+        if (count > 0 && compare_keys(g, key, last->p) == 0) continue;
+
+        for (size_t i = 0; i < g->how.keys.count; i++) end = cnk_sql_unpack_value(end, &(cnk_sql_value){0});
+        last->len = 0;
+        ok = cnk_sql_buffer_add(g->budget, last, key, (size_t)(end - key));
+        count++;
+    }
+    return count;
 }
 
 static bool next_entry(sql_groups *g, cnk_sql_value *row) {

@@ -40,16 +40,28 @@ static bool begin_again(sql_loop *l, const cnk_sql_value *values) {
         if (cnk_sql_value_compare(&values[i], &l->conditions[i].value) != 0) l->varying |= 1u << i;
     if (!l->join || l->varying != before) copy_rows(l);
     if (!l->join) return false;
-    for (size_t i = 0; i < l->condition_count; i++)
-        if (is_key(l, i)) l->row[l->conditions[i].column] = values[i];
-    cnk_sql_join_seek(l->join, l->row);
-    return true;
+
+    sql_condition bounds[SQL_CONDITIONS_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < l->condition_count; i++) {
+        const sql_condition *c = &l->conditions[i];
+        if (is_key(l, i)) l->row[c->column] = values[i];
+        if (c->accepts & (SQL_LESS | SQL_GREATER) && l->varying >> i & 1)
+            bounds[count++] = (sql_condition){c->column, c->accepts, .value = values[i]};
+    }
+    for (size_t i = l->condition_count; i < l->condition_count + l->hint_count; i++) {
+        bounds[count] = (sql_condition){l->conditions[i].column, l->conditions[i].accepts, .value = values[i]};
+        if (values[i].type == CNK_SQL_TEXT) bounds[count].value.type = CNK_SQL_BLOB; /* which rules out no row */
+        count++;
+    }
+    return cnk_sql_join_seek(l->join, l->row, bounds, count);
 }
 
 bool cnk_sql_loop_begin(sql_loop *l, const cnk_sql_value *values) {
     cnk_sql_loop_end(l);
     if (!cnk_sql_ok(l->budget) || !(l->row ? begin_again(l, values) : begin_first(l, values))) return false;
-    if (l->grouping.keys.count == 0) return true;
+    if (l->grouping.keys.count == 0 || (l->join && cnk_sql_join_is_single(l->join))) return true;
+
     sql_groups *groups = cnk_sql_groups_new(l->budget, &l->grouping);
     if (!groups) return false;
     while (cnk_sql_loop_next(l))

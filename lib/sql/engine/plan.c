@@ -6,6 +6,8 @@
 
 #include <stdio.h>
 
+#include "sql/engine/calls.h"
+#include "sql/engine/datum.h"
 #include "sql/engine/hashed.h"
 #include "sql/engine/rewrite.h"
 #include "sql/engine/walk.h"
@@ -336,6 +338,93 @@ bool cnk_sql_plan_improve(sql_tree *t, const sql_planned *loops) {
         for (const sql_select *s = q->first; s && q->is_bound && cnk_sql_tree_goes_on(t); s = s->next)
             check_joins((joins){t, loops, number_max, q, .where = s->where}, s->from);
     return t->numbered > number_max;
+}
+
+/* ---- bounds --------------------------------------------------------------------------------------------------------- */
+
+/* Returns the call in `compare(a, b) < 0` and its like, or NULL. SQLite sees no bound in such a condition. */
+static const sql_expr *hidden_bound(const sql_expr *e) {
+    if (e->kind != EXPR_INFIX || !cnk_sql_is_among(cnk_text_of(e->name), "< <= > >=")) return NULL;
+
+    const sql_function *f = e->args.at[0]->function;
+    return f && strcmp(f->name, " compare") == 0 ? e->args.at[0] : NULL;
+}
+
+/* The left operand may be the beginning of a chain (calls.h). */
+static sql_expr *operand_of(sql_tree *t, const sql_expr *call, size_t side) {
+    const size_t last = call->args.count - 1;
+    if (side == 1 || last == 1) return call->args.at[side * last];
+
+    const int len = (int)(strrchr(call->links, ',') - call->links);
+    sql_expr *chain =
+        cnk_sql_expr(t, EXPR_TEMPLATE, call->at, cnk_sql_tree_print(t, "f('%.*s', $1+)", len, call->links));
+    for (size_t i = 0; i < last; i++) cnk_sql_expr_add(t, chain, call->args.at[i]);
+    return chain;
+}
+
+static bool add_hints(const joins *j, const item *it) {
+    sql_tree *t = j->tree;
+    const sql_exprs conditions = conditions_on(j, it, false);
+    bool has_added = false;
+
+    for (size_t i = 0; i < conditions.count; i++) {
+        sql_expr *e = conditions.at[i];
+        const sql_expr *call = hidden_bound(e);
+        for (size_t side = 0; call && side < 2; side++) {
+            sql_expr *own = operand_of(t, call, side), *other = operand_of(t, call, !side);
+            if (own->kind != EXPR_COLUMN || own->from != it->from || reads(j, it, other) != PLACED) continue;
+
+            const char *name = (e->name[0] == '<') == (side == 0) ? SQL_AT_MOST_FUNCTION : SQL_AT_LEAST_FUNCTION;
+            sql_expr *exact = cnk_sql_expr_of(t, EXPR_INFIX, e->name, e->args.at[0], e->args.at[1]);
+            *e = *cnk_sql_expr_and(t, exact, cnk_sql_expr_of(t, EXPR_CALL, name, own, other));
+            has_added = true;
+        }
+    }
+    return has_added;
+}
+
+static bool has_right_join(const sql_from *f) {
+    while (f && !keeps_right(f)) f = f->next;
+    return f != NULL;
+}
+
+bool cnk_sql_plan_add_hints(sql_tree *t, const sql_planned *loops) {
+    bool has_added = false;
+    for (const sql_query *q = t->queries; q; q = q->next)
+        for (const sql_select *s = q->first; s && q->is_bound && cnk_sql_tree_goes_on(t); s = s->next) {
+            joins j = {t, loops, t->numbered, q, .where = s->where};
+            if (!has_right_join(s->from)) list_items(&j, s->from);
+
+            for (const item *it = j.items; it && it < j.items + j.count; it++) {
+                for (item *other = j.items; other < j.items + j.count; other++)
+                    other->is_placed = other->position < it->position;
+                if (it->from->table && !it->from->keys.count && !it->from->hashed) has_added |= add_hints(&j, it);
+            }
+        }
+    return has_added;
+}
+
+static bool has_hidden_bound(sql_tree *t, sql_expr *condition) {
+    const joins none = {.tree = t};
+    sql_exprs all = {0};
+    cnk_sql_conjuncts_add(t, condition, &all);
+
+    for (size_t i = 0; i < all.count; i++) {
+        const sql_expr *call = hidden_bound(all.at[i]);
+        if (call && reads(&none, NULL, operand_of(t, call, 0)) & reads(&none, NULL, operand_of(t, call, 1)) & PLACED)
+            return true;
+    }
+    return false;
+}
+
+bool cnk_sql_plan_may_take_hints(sql_tree *t) {
+    for (const sql_query *q = t->queries; q; q = q->next)
+        for (const sql_select *s = q->first; s && q->is_bound && cnk_sql_tree_goes_on(t); s = s->next) {
+            if (has_hidden_bound(t, s->where)) return true;
+            for (const sql_from *f = s->from; f; f = f->next)
+                if (has_hidden_bound(t, f->on)) return true;
+        }
+    return false;
 }
 
 /* ---- statements that need no check ---------------------------------------------------------------------------------- */

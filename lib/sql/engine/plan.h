@@ -29,4 +29,14 @@ bool cnk_sql_has_rows_at_most(const sql_from *f, size_t rows);
 /* Returns the collation that SQLite gives to an expression, or NULL for the default. */
 const char *cnk_sql_collation_of(sql_tree *t, sql_expr *e);
 
+/* A hint stands beside a comparison that a call of ours makes: at_most(column, value) or at_least(column, value). It is always
+ * true, and lets a topic's loop skip the rows whose number lies beyond the value. */
+#define SQL_AT_MOST_FUNCTION "at_most"
+#define SQL_AT_LEAST_FUNCTION "at_least"
+
+/* Returns whether the statement has such a comparison of two columns. */
+bool cnk_sql_plan_may_take_hints(sql_tree *t);
+/* Adds the hints that the loops can use in their planned order. Returns whether it has added any. */
+bool cnk_sql_plan_add_hints(sql_tree *t, const sql_planned *loops);
+
 #endif

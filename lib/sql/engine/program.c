@@ -13,6 +13,7 @@
 #include "sql/engine/encoded.h"
 #include "sql/engine/for_view.h"
 #include "sql/engine/hashed.h"
+#include "sql/engine/memo.h"
 #include "sql/engine/once.h"
 #include "sql/engine/own_fields.h"
 #include "sql/engine/parser.h"
@@ -54,16 +55,18 @@ static bool translate(sql_program *p, const cnk_sql_request *r) {
 }
 
 static bool add_runtime(sql_program *p, const char *text) {
+    const size_t memos = p->written.memo_count;
     if (p->tree.dialect == CNK_SQL_UNTYPED) return true;
     p->runtime = cnk_sql_runtime_new(p->tree.budget, p->tree.dialect == CNK_SQL_RELEASED);
     if (p->runtime) cnk_sql_runtime_watch(p->runtime, p->tree.catalog);
     return succeeds(p, p->runtime ? cnk_sql_runtime_attach(p->runtime, p->db, text) : SQLITE_NOMEM) &&
            succeeds(p, cnk_sql_hashed_declare(&p->tree, p->db)) &&
+           (!memos || succeeds(p, cnk_sql_memo_declare(p->tree.budget, memos, p->db))) &&
            (!p->tree.has_volatile || succeeds(p, cnk_sql_once_declare(p->tree.catalog, p->db)));
 }
 
 static void close_database(sql_program *p) {
-    const bool may_keep = !p->tree.hashed;
+    const bool may_keep = !p->tree.hashed && !p->written.memo_count;
     sqlite3_finalize(p->statement);
     if (p->db) cnk_sql_sandbox_close(p->tree.catalog, p->tree.request->off, may_keep, p->db);
     cnk_sql_runtime_free(p->runtime);
@@ -157,7 +160,8 @@ out:
 }
 
 /* The pass for the unmatched rows of a RIGHT JOIN is no loop. */
-static bool add_hash_joins(sql_program *p, const sql_plan_line *plan) {
+static bool change_loops(sql_program *p, const sql_plan_line *plan,
+                         bool (*change)(sql_tree *t, const sql_planned *loops)) {
     sql_tree *t = &p->tree;
     sql_planned *loops = cnk_sql_pool_take(t->budget, &t->pool, (t->numbered + 1) * sizeof *loops);
     const sql_plan_line *unmatched = NULL;
@@ -168,7 +172,7 @@ static bool add_hash_joins(sql_program *p, const sql_plan_line *plan) {
         unmatched = strstr(line->text, "RIGHT-JOIN") == line->text ? line : NULL;
         if (line->item) loops[line->item] = (sql_planned){position, cnk_sql_vtabs_lookup(&p->vtabs, t, line->text)};
     }
-    return cnk_sql_ok(t->budget) && cnk_sql_plan_improve(t, loops);
+    return cnk_sql_ok(t->budget) && change(t, loops);
 }
 
 /* A change may alter the plan of other items, so each new plan is checked too. Only the changes for speed are optional. */
@@ -180,16 +184,23 @@ static bool replan(sql_program *p, sql_catalog *c, unsigned off, bool may_improv
     if (p->is_replanned && !compile(p, c, off)) return false;
 
     const bool doubts_joins = may_improve && cnk_sql_plan_is_in_doubt(t, p->vtabs.joins);
-    if (!doubts_joins && !cnk_sql_reruns_are_possible(t)) return cnk_sql_ok(t->budget);
+    const bool may_hint = p->written.may_shortcut && cnk_sql_plan_may_take_hints(t);
+    if (!doubts_joins && !may_hint && !cnk_sql_reruns_are_possible(t)) return cnk_sql_ok(t->budget);
 
     sql_plan_line *plan = NULL;
     for (int checks = 0; read_plan(p, &plan); checks++) {
-        const bool is_improved = may_improve && checks < PLAN_CHECKS_MAX &&
-                                 ((doubts_joins && add_hash_joins(p, plan)) || cnk_sql_reruns_avoid(t, plan));
+        const bool is_improved =
+            may_improve && checks < PLAN_CHECKS_MAX &&
+            ((doubts_joins && change_loops(p, plan, cnk_sql_plan_improve)) || cnk_sql_reruns_avoid(t, plan));
         p->is_replanned |= is_improved;
         if ((!is_improved && !cnk_sql_reruns_forbid(t, plan)) || !compile(p, c, off)) break;
     }
-    return cnk_sql_ok(t->budget);
+    if (!may_hint || !cnk_sql_ok(t->budget) || !change_loops(p, plan, cnk_sql_plan_add_hints))
+        return cnk_sql_ok(t->budget);
+
+    /* A loop computes a hint's value even if another condition would have spared it. */
+    p->written.has_hints = p->written.may_fail_late = true;
+    return compile(p, c, off);
 }
 
 /* ---- columns -------------------------------------------------------------------------------------------------------- */
@@ -248,10 +259,13 @@ static bool describe_results(sql_program *p) {
     return cnk_sql_ok(t->budget);
 }
 
-bool cnk_sql_program_make(sql_program *p, sql_catalog *c, const cnk_sql_request *r, bool may_replan) {
+bool cnk_sql_program_make(sql_program *p, sql_catalog *c, const cnk_sql_request *r, sql_liberty liberty) {
     p->tree = (sql_tree){.budget = c->budget, .catalog = c, .text = r->text, .dialect = r->dialect, .request = r};
+    /* A view counts the values that it cannot read, each time that it meets them. */
+    p->written.may_shortcut = liberty == SQL_TAKES_SHORTCUTS && r->dialect != CNK_SQL_UNTYPED && !r->for_view &&
+                              !(r->off & CNK_SQL_NO_GROUPING);
     return translate(p, r) && name_columns(p) && describe_results(p) && cnk_sql_volatile_draw_once(&p->tree) &&
-           compile(p, c, r->off) && replan(p, c, r->off, may_replan) &&
+           compile(p, c, r->off) && replan(p, c, r->off, liberty != SQL_KEEPS_PLAN) &&
            (sqlite3_stmt_isexplain(p->statement) || weigh(p)) && bind_parameters(p);
 }
 

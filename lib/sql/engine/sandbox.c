@@ -9,7 +9,9 @@
 #include "sql/engine/datum.h"
 #include "sql/engine/functions.h"
 #include "sql/engine/hashed.h"
+#include "sql/engine/memo.h"
 #include "sql/engine/once.h"
+#include "sql/engine/plan.h"
 #include "sql/engine/runtime.h"
 #include "sql/engine/lexer.h"
 #include "sql/engine/ways.h"
@@ -34,6 +36,14 @@ bool cnk_sql_sandbox_admits(sql_budget *b, sqlite3_stmt *statement, const char *
 /* These names belong to a table and to a function. */
 static bool is_generated(const char *name) { return cnk_sql_hashed_is_name(name) || strcmp(name, SQL_ONCE_TABLE) == 0; }
 
+static bool is_of_writer(const char *function) {
+    static const char *const names[] = {SQL_CHECK_FUNCTION, SQL_RECALL_FUNCTION, SQL_REMEMBER_FUNCTION,
+                                        SQL_AT_MOST_FUNCTION, SQL_AT_LEAST_FUNCTION};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(function, names[i]) == 0) return true;
+    return false;
+}
+
 static bool may_read(const sql_catalog *c, const char *table, const char *column) {
     if (cnk_sql_catalog_find(c, table) || !sqlite3_stricmp(table, "json_each") || !sqlite3_stricmp(table, "json_tree"))
         return true;
@@ -52,7 +62,7 @@ static int authorize(void *catalog, int action, const char *first, const char *s
         action == SQLITE_SELECT || action == SQLITE_RECURSIVE ||
         (action == SQLITE_READ && may_read(catalog, first, second)) ||
         (action == SQLITE_FUNCTION && (cnk_sql_function_is_offered(second) || cnk_sql_runtime_has(second) ||
-                                       is_generated(second) || strcmp(second, SQL_CHECK_FUNCTION) == 0));
+                                       is_generated(second) || is_of_writer(second)));
     return allowed ? SQLITE_OK : SQLITE_DENY;
 }
 

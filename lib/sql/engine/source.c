@@ -45,7 +45,8 @@ static bool add_timestamps(sql_source *s) {
 static bool sort(sql_source *s) {
     const bool latest = s->table->about.kind == CNK_SQL_LATEST;
     const size_t keys = s->key_count + !latest; /* sessions also by their time */
-    const sql_grouping how = {{s->columns, keys}, {s->columns + keys, s->column_count - keys}, 0, latest};
+    const sql_grouping how = {
+        {s->columns, keys}, {s->columns + keys, s->column_count - keys}, .wants_greatest = latest};
     s->groups = cnk_sql_groups_new(s->budget, &how);
     if (!s->groups) return false;
     while (cnk_sql_feed_next(&s->feed, s->ahead))

@@ -33,6 +33,8 @@ typedef struct sql_entries { /* reads the entries of a range */
 static inline void cnk_sql_entries_seek(sql_entries *e, uint64_t at, uint64_t end) {
     *e = (sql_entries){at, end, SQL_READ_AHEAD_BYTES, 0, {e->buffer.p, 0, e->buffer.size}};
 }
+/* Returns the place of the next entry in the spool. */
+static inline uint64_t cnk_sql_entries_place(const sql_entries *e) { return e->at - (e->buffer.len - e->used); }
 const uint8_t *cnk_sql_entries_next(sql_entries *e,
                                     sql_spool *s); /* lives until the next call. NULL: the end, or an error */
 

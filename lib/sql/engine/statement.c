@@ -19,7 +19,7 @@ struct cnk_sql {
     sql_program program;
     bool has_begun, has_rows, has_ended;
     uint64_t checked_rows; /* of those that were read */
-    bool keeps_plan;       /* of SQLite, since ours has failed */
+    sql_liberty liberty;   /* it shrinks when our plan has failed */
     char warning[SQL_WARNING_BYTES];
 };
 
@@ -46,19 +46,21 @@ static bool copy_parameters(cnk_sql *s) {
 }
 
 /* Our plan nests deeper than SQLite's, takes more memory, and may read values that a condition would have spared.
- * Returns whether that may have caused the error. The next run then takes SQLite's plan. */
+ * Returns whether that may have caused the error. The next run then has no shortcuts, or else SQLite's plan. */
 static bool blames_plan(cnk_sql *s) {
     const int code = s->budget.error.code;
-    const bool blames = s->program.is_replanned && (code == CHRONIK_EINVAL || code == CHRONIK_ETOOLARGE);
-    s->keeps_plan |= blames;
-    return blames;
+    const bool has_shortcuts = s->program.written.memo_count || s->program.written.has_hints;
+    if ((!has_shortcuts && !s->program.is_replanned) || (code != CHRONIK_EINVAL && code != CHRONIK_ETOOLARGE))
+        return false;
+
+    s->liberty = has_shortcuts ? SQL_REPLANS : SQL_KEEPS_PLAN;
+    return true;
 }
 
 static bool restart(cnk_sql *s);
 
 static bool make_program(cnk_sql *s) {
-    return cnk_sql_program_make(&s->program, &s->catalog, &s->request, !s->keeps_plan) ||
-           (blames_plan(s) && restart(s));
+    return cnk_sql_program_make(&s->program, &s->catalog, &s->request, s->liberty) || (blames_plan(s) && restart(s));
 }
 
 static bool prepare(cnk_sql *s) {
@@ -139,7 +141,7 @@ static bool restart(cnk_sql *s) {
 static bool may_fail_late(const cnk_sql *s) {
     const sql_hashed *h = s->program.tree.hashed;
     while (h && !h->may_fail_late) h = h->next;
-    return h != NULL;
+    return h != NULL || s->program.written.may_fail_late;
 }
 
 /* Makes the passes that come before the first row. */

@@ -278,6 +278,14 @@ static sql_expr *plain_extreme(const sql_typing *in, const sql_expr *e, sql_expr
     return call;
 }
 
+/* SQLite would sort the values into a B-tree. The hash knows no collation. */
+static void count_by_hash(const sql_typing *in, sql_expr *call) {
+    if (in->tree->has_collations || !cnk_sql_ok(in->tree->budget)) return;
+
+    call->name = cnk_sql_call(in, call->at, " count_distinct", call->args.at[0], NULL)->name;
+    call->is_distinct = false;
+}
+
 sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     sql_tree *t = in->tree;
     const char *name = name_in_table(t, e);
@@ -319,6 +327,7 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     if (call->function->flags & SQL_COLLECTS && (e->is_distinct || e->is_within_group))
         call->args.at[0] = cnk_sql_compared(t, call->args.at[0]);
     add_clauses(&inside, call, e);
+    if (e->is_distinct && strcmp(name, "count") == 0) count_by_hash(&inside, call);
     if (strcmp(name, " subscript") == 0) return as_element(t, call, args.at[0]);
     return strcmp(name, "timezone") == 0 ? doubt_zone(&inside, call, args.at[1]) : call;
 }

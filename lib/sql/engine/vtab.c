@@ -7,9 +7,11 @@
 #include "platform/base/put.h"
 #include "sql/engine/convert.h"
 #include "sql/engine/loop.h"
+#include "sql/engine/plan.h"
 #include "sql/engine/ways.h"
 
 enum { ASSUMED_ROWS = 1000000, LAST_BIT = 63 };
+enum { AT_MOST = SQLITE_INDEX_CONSTRAINT_FUNCTION, AT_LEAST };
 
 typedef struct vtab {
     sqlite3_vtab base;
@@ -89,6 +91,7 @@ void cnk_sql_vtabs_init(sql_vtabs *v, sql_catalog *c, const sql_written *written
     /* SQLite offers the parts of a row's IN as if they were joins. If we take them, it checks them with the wrong affinity. */
     v->joins = !written->has_row_in;
     v->sorts_rows = written->sorts_rows;
+    v->has_hints = written->has_hints;
 }
 
 static uint8_t accepted_by(int op, uint16_t column) {
@@ -123,6 +126,36 @@ static void plan_conditions(const vtab *v, sqlite3_index_info *info, sql_loop *l
     }
     info->estimatedCost = (joins ? 100 : ASSUMED_ROWS) * (0.75 + 0.25 / (double)(1 + l->condition_count));
     info->estimatedRows = joins ? 1 : 1 + (sqlite3_int64)rows;
+}
+
+/* Hints change no cost, and a plan without them is rejected. So SQLite keeps the order of loops for which they were added. */
+static bool plan_hints(const vtab *v, sqlite3_index_info *info, sql_loop *l) {
+    for (int i = 0; v->all->pushes && i < info->nConstraint; i++) {
+        const struct sqlite3_index_constraint *c = &info->aConstraint[i];
+        const size_t place = l->condition_count + l->hint_count;
+        if ((c->op != AT_MOST && c->op != AT_LEAST) || place == SQL_CONDITIONS_MAX) continue;
+        if (!c->usable) return false;
+
+        const uint8_t accepts = c->op == AT_MOST ? SQL_LESS | SQL_EQUAL : SQL_GREATER | SQL_EQUAL;
+        l->conditions[place] = (sql_condition){(uint16_t)c->iColumn, .accepts = accepts};
+        l->hint_count++;
+        info->aConstraintUsage[i].argvIndex = (int)place + 1;
+        info->aConstraintUsage[i].omit = 1;
+    }
+    return true;
+}
+
+static void on_hint(sqlite3_context *to, int count, sqlite3_value **args) {
+    (void)count, (void)args;
+    sqlite3_result_int(to, 1);
+}
+
+static int on_find_function(sqlite3_vtab *v, int count, const char *name,
+                            void (**ret_function)(sqlite3_context *, int, sqlite3_value **), void **ret_arg) {
+    (void)v, (void)count;
+    *ret_function = on_hint;
+    *ret_arg = NULL;
+    return strcmp(name, SQL_AT_MOST_FUNCTION) == 0 ? AT_MOST : strcmp(name, SQL_AT_LEAST_FUNCTION) == 0 ? AT_LEAST : 0;
 }
 
 /* Groups are made before SQLite filters. So they would hold long texts that a pattern is about to drop. */
@@ -186,7 +219,7 @@ static int on_best_index(sqlite3_vtab *base, sqlite3_index_info *info) {
     *l = (sql_loop){.budget = c->budget, .table = v->table, .conditions = conditions};
     plan_conditions(v, info, l);
     plan_columns(v, info, l, columns);
-    return SQLITE_OK;
+    return plan_hints(v, info, l) ? SQLITE_OK : SQLITE_CONSTRAINT;
 }
 
 /* ---- cursors -------------------------------------------------------------------------------------------------------- */
@@ -273,9 +306,13 @@ int cnk_sql_vtabs_declare(sql_vtabs *v, sqlite3 *db) {
                                           .xNext = on_next,
                                           .xEof = on_eof,
                                           .xColumn = on_column,
-                                          .xRowid = on_rowid};
+                                          .xRowid = on_rowid,
+                                          .xFindFunction = on_find_function};
     int rc = sqlite3_create_function(db, SQL_CHECK_FUNCTION, 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC, v->catalog,
                                      on_check, NULL, NULL);
+    for (size_t i = 0; rc == SQLITE_OK && v->has_hints && i < 2; i++)
+        rc = sqlite3_create_function(db, i ? SQL_AT_MOST_FUNCTION : SQL_AT_LEAST_FUNCTION, 2,
+                                     SQLITE_UTF8 | SQLITE_DETERMINISTIC, NULL, on_hint, NULL, NULL);
     for (size_t i = 0; rc == SQLITE_OK && i < v->catalog->count; i++)
         rc = sqlite3_create_module(db, v->catalog->tables[i]->module, &module, v);
     return rc;

@@ -8,7 +8,7 @@
 
 typedef struct sql_vtabs {
     sql_catalog *catalog;
-    bool pushes, groups, joins, sorts_rows, needs_primary_key;
+    bool pushes, groups, joins, sorts_rows, needs_primary_key, has_hints;
     sql_buffer loops; /* pointers to all that the planner has considered; SQLite's idxNum is the place */
 } sql_vtabs;
 

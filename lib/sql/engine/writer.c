@@ -6,6 +6,7 @@
 
 #include "sql/engine/hashed.h"
 #include "sql/engine/lexer.h"
+#include "sql/engine/memo.h"
 
 typedef enum level { ANY, OR, AND, NOT, EQUAL, LESS, BITS, SUM, PRODUCT, CONCAT, COLLATE, SIGN, OPERAND } level;
 
@@ -153,6 +154,27 @@ static void write_subquery(const writer *w, const sql_query *q) {
     put(w, ")");
 }
 
+static void write_memo_call(const writer *w, const char *head, size_t number, const sql_exprs *keys) {
+    putf(w, "%s(%zu, ", head, number);
+    write_list(w, keys, 0);
+}
+
+/* Writes EXISTS, or a scalar subquery. */
+static void write_query_value(const writer *w, const sql_expr *e) {
+    const sql_exprs keys =
+        w->to->may_shortcut ? cnk_sql_memo_keys(w->tree, e->query, &w->to->may_fail_late) : (sql_exprs){0};
+    if (keys.count) {
+        const size_t number = w->to->memo_count++;
+        write_memo_call(w, "CASE WHEN " SQL_RECALL_FUNCTION, number, &keys);
+        write_memo_call(w, ") THEN " SQL_RECALL_FUNCTION "() ELSE " SQL_REMEMBER_FUNCTION, number, &keys);
+        put(w, ", ");
+    }
+
+    if (e->kind == EXPR_EXISTS) put(w, "EXISTS ");
+    write_subquery(w, e->query);
+    if (keys.count) put(w, ") END");
+}
+
 static void write_in(const writer *w, const sql_expr *e) {
     w->to->has_row_in |= e->args.at[0]->kind == EXPR_ROW || e->args.at[0]->kind == EXPR_SUBQUERY;
     write_expr(w, e->args.at[0], EQUAL);
@@ -263,10 +285,7 @@ static void write_bare(const writer *w, const sql_expr *e) {
         put(w, ")");
         break;
     case EXPR_EXISTS:
-    case EXPR_SUBQUERY:
-        if (e->kind == EXPR_EXISTS) put(w, "EXISTS ");
-        write_subquery(w, e->query);
-        break;
+    case EXPR_SUBQUERY: write_query_value(w, e); break;
     case EXPR_ORDER:
         write_expr(w, e->args.at[0], ANY);
         write_direction(w, e);
@@ -493,7 +512,7 @@ bool cnk_sql_write(sql_tree *t, sql_written *to) {
     const writer w = {t, to};
     to->has_patterns = t->has_patterns;
     do {
-        to->text.len = to->places.len = to->values.len = 0;
+        to->text.len = to->places.len = to->values.len = to->memo_count = 0;
         to->is_stale = false;
         write_query(&w, t->query);
     } while (to->is_stale && cnk_sql_ok(t->budget));

@@ -12,7 +12,11 @@ typedef struct sql_written {
     sql_buffer places; /* of the calls, in both texts */
     sql_buffer values; /* the cnk_sql_value of each parameter in the text */
     bool sorts_rows;   /* and not only groups */
-    bool is_stale;     /* a list of columns has grown since it was written */
+    bool may_shortcut; /* given: it may have memos (memo.h) and hints (plan.h) */
+    bool has_hints;    /* given: see plan.h */
+    size_t memo_count;
+    bool may_fail_late; /* it computes values that may fail, and that SQLite's plan might spare */
+    bool is_stale;      /* a list of columns has grown since it was written */
     bool has_patterns, has_or, has_right_join, has_row_in;
 } sql_written;
 
