@@ -40,6 +40,9 @@ class Client:
 
     def exchange(self, kind, body):
         self.socket.sendall(kind + struct.pack('>i', len(body) + 4) + body)
+        return self.read()
+
+    def read(self):
         types, rows, error = [], [], None
         while head := self.answers.read(5):
             kind, body = head[:1], self.answers.read(int.from_bytes(head[1:], 'big') - 4)
