@@ -38,6 +38,7 @@ typedef struct host {
     int64_t reserved_bytes, peak_bytes, scratch_bytes;
     chronik_error error;
     cnk_writer answer;
+    cnk_sql_idle idle;
     char columns[1024], warnings[2048];
 } host;
 
@@ -81,6 +82,7 @@ static inline void host_clear(host *h) {
         cnk_free(t->records);
     }
     cnk_writer_free(&h->answer);
+    cnk_sql_idle_close(&h->idle);
     memset(h, 0, sizeof *h);
 }
 
@@ -211,6 +213,7 @@ static inline cnk_sql_request host_request(host *h, const char *text) {
     return (cnk_sql_request){.text = cnk_text_of(text),
                              .host = &ops,
                              .arg = h,
+                             .idle = &h->idle,
                              .now_ms = 3600000,
                              .dialect = h->dialect,
                              .may_restart = true};

@@ -18,7 +18,7 @@
 
 enum { EXPRESSION_DEPTH_MAX = 400, PARAMETERS_MAX = 32766, ARGUMENTS_MAX = 127, PROGRESS_STEPS = 16, STEP_NS = 10 };
 enum { COPY_NS_PER_KIB = 250, SCAN_NS_PER_KIB = 8000 }; /* the most that one step takes for a value */
-enum { IDLE_MAX = 4, DATABASE_BYTES = 24 << 10 /* about as much as an idle one has */ };
+enum { DATABASE_BYTES = 24 << 10 /* about as much as an idle one has */ };
 
 static bool refuse(sql_budget *b) {
     return cnk_sql_fail(b, CHRONIK_EINVAL, "a query is one SELECT. To change a topic, produce to it");
@@ -96,10 +96,6 @@ int cnk_sql_sandbox_weigh(sql_budget *b, sqlite3_stmt *program, size_t text_byte
 
 /* ---- databases ------------------------------------------------------------------------------------------------------ */
 
-/* Idle databases of the process. Each has no table and no statement. Its functions point to freed memory, but the next
- * statement replaces all that it names. */
-static _Atomic(sqlite3 *) idle[IDLE_MAX];
-
 static void drop_tables(sqlite3 *db) { sqlite3_drop_modules(db, (const char *[]){"json_each", "json_tree", NULL}); }
 
 static int open_new(unsigned off, sqlite3 **ret_db) {
@@ -124,12 +120,17 @@ static int open_new(unsigned off, sqlite3 **ret_db) {
     return SQLITE_OK;
 }
 
-static bool has_all_guards(unsigned off) { return !(off & ~(unsigned)(CNK_SQL_NO_PUSHDOWN | CNK_SQL_NO_GROUPING)); }
+/* An idle database has no table and no statement. Its functions point to freed memory, but a statement with types replaces
+ * all that it names. Returns NULL for any other statement, and for one that lacks a guard. */
+static cnk_sql_idle *idle_of(const sql_catalog *c, unsigned off) {
+    return c->is_typed && !(off & ~(unsigned)(CNK_SQL_NO_PUSHDOWN | CNK_SQL_NO_GROUPING)) ? c->request->idle : NULL;
+}
 
 int cnk_sql_sandbox_open(sql_catalog *c, const char *text, unsigned off, sqlite3 **ret_db) {
+    cnk_sql_idle *idle = idle_of(c, off);
     *ret_db = NULL;
-    for (size_t i = 0; i < IDLE_MAX && !*ret_db && c->is_typed && has_all_guards(off); i++)
-        *ret_db = atomic_exchange(&idle[i], NULL);
+    for (size_t i = 0; idle && i < CNK_SQL_IDLE_MAX && !*ret_db; i++)
+        *ret_db = atomic_exchange(&idle->databases[i], NULL);
     if (*ret_db && !cnk_sql_charge(c->budget, DATABASE_BYTES)) return SQLITE_NOMEM;
 
     const int rc = *ret_db ? SQLITE_OK : open_new(off, ret_db);
@@ -141,14 +142,19 @@ int cnk_sql_sandbox_open(sql_catalog *c, const char *text, unsigned off, sqlite3
 }
 
 void cnk_sql_sandbox_close(sql_catalog *c, unsigned off, bool may_keep, sqlite3 *db) {
-    if (may_keep && cnk_sql_ok(c->budget) && c->is_typed && has_all_guards(off)) {
+    cnk_sql_idle *idle = idle_of(c, off);
+    if (idle && may_keep && cnk_sql_ok(c->budget)) {
         CNK_ASSERT(!sqlite3_next_stmt(db, NULL));
         drop_tables(db);
-        for (size_t i = 0; i < IDLE_MAX && cnk_sql_ok(c->budget); i++)
-            if (atomic_compare_exchange_strong(&idle[i], &(sqlite3 *){NULL}, db)) {
+        for (size_t i = 0; i < CNK_SQL_IDLE_MAX && cnk_sql_ok(c->budget); i++)
+            if (atomic_compare_exchange_strong(&idle->databases[i], &(void *){NULL}, db)) {
                 (void)cnk_sql_charge(c->budget, -DATABASE_BYTES);
                 return;
             }
     }
     sqlite3_close(db);
+}
+
+void cnk_sql_idle_close(cnk_sql_idle *idle) {
+    for (size_t i = 0; i < CNK_SQL_IDLE_MAX; i++) sqlite3_close(atomic_exchange(&idle->databases[i], NULL));
 }

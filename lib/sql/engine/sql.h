@@ -180,12 +180,23 @@ enum {
     CNK_SQL_HAD_DATES = 1 << 15
 };
 
+enum { CNK_SQL_IDLE_MAX = 4 };
+
+/* Databases that statements have left for later ones. It starts as zeros, and statements on any thread may share it. */
+typedef struct cnk_sql_idle {
+    _Atomic(void *) databases[CNK_SQL_IDLE_MAX];
+} cnk_sql_idle;
+
+/* Closes the databases that are idle now. */
+void cnk_sql_idle_close(cnk_sql_idle *idle);
+
 typedef struct cnk_sql_request {
     cnk_text text; /* copied, like the parameters */
     const cnk_sql_param *params;
     size_t param_count;
     const cnk_sql_host *host; /* borrowed */
     void *arg;
+    cnk_sql_idle *idle;  /* borrowed; NULL: the statement opens and closes its own database */
     int64_t now_ms;      /* for ago() and 'now' */
     size_t memory_bytes; /* 0: 128 MiB. Pieces count from host.next on */
     size_t spill_bytes;  /* work that can use scratch files keeps within this; 0: memory_bytes */

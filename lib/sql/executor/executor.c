@@ -143,6 +143,7 @@ static void finish(executor_run *run) {
     if (x->error && !x->err.text[0]) cnk_error(&x->err, x->error, 0, "%s", chronik_strerror(x->error));
     run_free(run);
     x->run = NULL;
+    if (e->stopping) cnk_sql_idle_close(&e->idle);
     begin_next(e);
     x->done(x);
     atomic_fetch_sub(&e->rt->calls_open, 1);
@@ -180,6 +181,7 @@ void cnk_executor_cancel(cnk_execution *x) {
 void cnk_executor_stop(cnk_executor *e) {
     cnk_list *lists[] = {&e->queries.waiting, &e->queries.running, &e->views.waiting, &e->views.running};
     e->stopping = true;
+    cnk_sql_idle_close(&e->idle);
     cnk_executor_streams_cancel(e);
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         CNK_LIST_EACH (l, lists[i]) cnk_executor_cancel(CNK_CONTAINER(l, executor_run, link)->x);

@@ -101,6 +101,7 @@ typedef struct cnk_executor { /* shard 0's thread, except for atomic members */
     uint64_t busy_until_ns;
     atomic_uint rest_ratio; /* a query thread rests so many times as long as it works */
     _Atomic uint64_t memory_bytes, scratch_number, scratch_written, records;
+    cnk_sql_idle idle; /* any thread */
     cnk_holdings scratch_bytes;
     cnk_counter outcomes[CNK_EXECUTOR_OUTCOMES];
     cnk_latency latency;

@@ -62,6 +62,7 @@ int cnk_executor_prepare(cnk_execution *x, cnk_sql_request request, chronik_erro
                                .field = x->field ? field : NULL};
     request.host = &run->host;
     request.arg = run;
+    request.idle = &run->executor->idle;
     request.memory_bytes = (size_t)cnk_executor_run_memory_max(run);
     request.spill_bytes = (size_t)run->spill_bytes;
     if (request.now_ms == 0) request.now_ms = run->now_ms;
