@@ -23,7 +23,7 @@
 #include "search/query/parse.h"
 #include "search/query/query.h"
 #include "search/query/scan.h"
-#include "search/query/tallies.h"
+#include "search/query/cache.h"
 #include "sim/node_sim.h"
 
 enum { PARTITIONS = 2, LIVES = 3, ANSWER_BYTES = 1 << 16, RARE_WORDS = 150 };
@@ -255,7 +255,7 @@ static int start_search(sim *t, cnk_shard *shard) {
     chronik_error err = CHRONIK_ERROR_INIT;
     char index[] = "t*";
     (void)shard;
-    cnk_query_tallies_drop(&t->plain); /* so a kept sample is compared with a new one */
+    cnk_query_caches_drop(&t->plain); /* so a kept sample is compared with a new one */
     t->search = cnk_query_search_new(t->asked, NULL, NULL, SEARCH_HITS);
     if (!t->search || cnk_query_read(t->search, text(""), text(t->body), index, &err) != 200) abort();
     t->search->waiter = t;
@@ -549,8 +549,8 @@ static bool is_over(void *arg) {
 static void run_free(void *arg) {
     sim *t = arg;
     free_search(t, NULL);
-    cnk_query_tallies_drop(&t->indexed);
-    cnk_query_tallies_drop(&t->plain);
+    cnk_query_caches_drop(&t->indexed);
+    cnk_query_caches_drop(&t->plain);
     cnk_indexer_free(t->indexed.indexer);
     t->indexed.indexer = NULL;
 }

@@ -195,7 +195,7 @@ START_TEST(memory_is_bounded_and_given_back) {
     topic(8);
     for (int32_t p = 0; p < 8; p++) produce(p, 2, 0);
     ck_assert_uint_eq(metric("sample_cache_bytes"), 0);
-    for (int i = 0; i < SEARCH_TALLIES_MAX / 8 + 2; i++) (void)search_anew(red, hits);
+    for (int i = 0; i < SEARCH_CACHED_MAX / 8 + 2; i++) (void)search_anew(red, hits);
     ck_assert_uint_eq(metric("sample_cache_bytes"), SEARCH_TALLIES_BYTES);
     ck_assert_uint_eq(parsed(red), 8 * BATCH);
     ck_assert_uint_eq(parsed(red), 0);

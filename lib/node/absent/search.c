@@ -8,7 +8,7 @@
 #include "search/indexer/lookup.h"
 #include "search/query/metrics.h"
 #include "search/query/scatter.h"
-#include "search/query/tallies.h"
+#include "search/query/cache.h"
 
 /* ---- HTTP, and chronik_search --------------------------------------------------------------------------------------- */
 
@@ -33,7 +33,7 @@ int cnk_indexer_copy_serve(cnk_indexer *x, const cnk_asked *asked, cnk_reader qu
 
 void cnk_query_service_init(cnk_query_service *service, cnk_runtime *rt) { service->rt = rt; }
 void cnk_query_service_size(cnk_query_service *service, size_t processors) { (void)service, (void)processors; }
-void cnk_query_tallies_drop(cnk_query_service *service) { (void)service; }
+void cnk_query_caches_drop(cnk_query_service *service) { (void)service; }
 
 /* A build may have the registry, whose metrics stand among those of searches. */
 void cnk_query_metrics_put(const cnk_query_service *all, cnk_writer *w) {

@@ -66,7 +66,7 @@
 #include "search/indexer/erase.h"
 #include "search/indexer/indexer.h"
 #include "search/query/scatter.h"
-#include "search/query/tallies.h"
+#include "search/query/cache.h"
 #include "sql/executor/scratch.h"
 #include "storage/segment/pack.h"
 #include "storage/tier/ballast.h"
@@ -814,7 +814,7 @@ void cnk_node_close(chronik_node *node) {
     cnk_views_close(&node->views);
     cnk_links_free(node->rt.links);
     node->rt.links = NULL;
-    cnk_query_tallies_drop(&node->searches);
+    cnk_query_caches_drop(&node->searches);
     cnk_erase_free(node->rest.eraser);
     node->rest.eraser = NULL;
     cnk_indexer_free(node->searches.indexer);

@@ -30,7 +30,7 @@
 #include "schemas/decode/decode.h"
 #include "schemas/registry/registry.h"
 #include "search/indexer/indexer.h"
-#include "search/query/tallies.h"
+#include "search/query/cache.h"
 #include "storage/tier/tier.h"
 
 enum {
@@ -101,7 +101,7 @@ static void on_leaves_late(chronik_post *post) {
 
 static void tier_drained(void *arg) {
     chronik_node *node = arg;
-    cnk_query_tallies_drop(&node->searches);
+    cnk_query_caches_drop(&node->searches);
     cnk_broker_stop(node->rt.broker, broker_stopped, node);
 }
 

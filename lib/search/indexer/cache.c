@@ -78,7 +78,7 @@ void cnk_indexer_use_end(cnk_indexer *x, index_use *use) {
         cache->files -= use->keeps_file;
     }
     if (entry && use->borrows_tail && --entry->users == 0) cnk_list_push_back(&cache->unused, &entry->link);
-    for (cnk_list *l; cache->bytes > cache->bytes_max && (l = cnk_list_pop_front(&cache->unused));)
+    for (cnk_list *l; cache->bytes + cache->lent_bytes > cache->bytes_max && (l = cnk_list_pop_front(&cache->unused));)
         entry_free(cache, CNK_CONTAINER(l, index_cached, link));
 }
 

@@ -140,6 +140,7 @@ typedef struct index_reader { /* a split's file, open */
 typedef struct index_cache { /* cache.c */
     cnk_list unused;         /* entries, the least recently used first */
     uint64_t bytes, bytes_max;
+    uint64_t lent_bytes; /* of that limit, to the keys that searches keep. Each search sets it */
     size_t files, files_max;
     uint64_t disk_bytes; /* of directories from the store */
     uint64_t swept_ns;

@@ -1,9 +1,12 @@
 /* Before a search for documents, each compacted partition is read from the search's first offset to the log's end. A map has the newest offset of
- * each key. The offsets that leave it go onto the target's list `replaced`. Only that list outlives the partition's turn.
+ * each key. The offsets that leave it go onto the target's list `replaced`.
  *
  * Most keys of a log occur once. If the map grows too large for that, two other passes replace the first:
  *
  *     PASS_ALL ─► PASS_FILTER: all keys go into a filter ─► PASS_REPEATS: its suspects go into the map; only their zones are read
+ *
+ * The next search resumes with the same keys (kept_keys.c), in PASS_ALL or PASS_FILTER. It begins again if the newer records have a gap,
+ * where compaction may have removed a tombstone, or if they fill the filter.
  *
  * A partition that exceeds the search's time or SEARCH_KEYS_BYTES has failed: it never yields a deleted document.
  * Owner: shard 0's thread, but for `take_keys`, which is a job's. */
@@ -13,17 +16,13 @@
 #include <string.h>
 
 #include "search/query/jobs.h"
+#include "search/query/kept_keys.h"
 #include "search/query/key_filter.h"
 #include "search/query/partitioners.h"
 #include "search/query/reserve.h"
 
-enum { KEYS_CHUNK_BYTES = 64 << 10, FEW_KEYS_BYTES = 4 << 20, KEYS_PER_REPLACED = 8, RECORDS_AHEAD = 32 };
-
-typedef struct search_zones {
-    int64_t first;  /* offset */
-    unsigned shift; /* a zone has 2^shift offsets */
-    bool doubted[SEARCH_ZONES];
-} search_zones;
+enum { FEW_KEYS_BYTES = 4 << 20, KEYS_PER_REPLACED = 8, RECORDS_AHEAD = 32 };
+enum { AT_LENGTH = 8, AT_LAST_DELTA = 23, AT_COUNT = 57 }; /* in a batch's header */
 
 /* Offsets outside the zones count for the nearest. */
 static uint32_t zone_of(const search_zones *z, int64_t offset) {
@@ -43,7 +42,7 @@ bool cnk_query_live_doubts(const search_target *t, cnk_offsets offsets) {
 }
 
 static uint64_t keys_bytes(const search_live *l) {
-    return l->keys.total + l->newest.capacity * sizeof(cnk_map_slot) + l->replaced * sizeof(int64_t);
+    return l->keys.arena.total + l->keys.newest.capacity * sizeof(cnk_map_slot) + l->replaced * sizeof(int64_t);
 }
 
 static int compare_offsets(const void *a, const void *b) {
@@ -61,7 +60,7 @@ static bool is_map_full(const search_live *l) {
     const uint64_t bytes = keys_bytes(l);
     if (bytes > SEARCH_KEYS_BYTES) return true;
 
-    const bool are_unique = l->target->replaced_count < l->newest.count / KEYS_PER_REPLACED;
+    const bool are_unique = l->target->replaced_count < l->keys.newest.count / KEYS_PER_REPLACED;
     return l->pass == PASS_ALL && are_unique && bytes > FEW_KEYS_BYTES &&
            bytes > filter_slots(l->target) * sizeof(uint32_t);
 }
@@ -69,7 +68,8 @@ static bool is_map_full(const search_live *l) {
 static int take_key(search_live *l, const cnk_record *r) {
     search_target *t = l->target;
     const size_t len = (size_t)r->key_len;
-    int64_t *newest = cnk_map_get_bytes(&l->newest, r->key, len);
+    int64_t *newest = cnk_map_get_bytes(&l->keys.newest, r->key, len);
+    if (newest && *newest >= r->offset) return 0; /* an earlier search has taken it */
     if (is_map_full(l)) return CHRONIK_ETOOLARGE;
     if (newest) {
         if (cnk_array_reserve((void **)&t->replaced, &l->capacity, t->replaced_count + 1, sizeof *newest))
@@ -79,8 +79,8 @@ static int take_key(search_live *l, const cnk_record *r) {
         doubt(t->zones, *newest, *newest + 1);
     } else {
         cnk_query_partitioners_try(t, r->key, len);
-        newest = cnk_arena_alloc(&l->keys, sizeof *newest + len);
-        if (!newest || cnk_map_put_bytes(&l->newest, memcpy(newest + 1, r->key, len), len, newest))
+        newest = cnk_arena_alloc(&l->keys.arena, sizeof *newest + len);
+        if (!newest || cnk_map_put_bytes(&l->keys.newest, memcpy(newest + 1, r->key, len), len, newest))
             return CHRONIK_ENOMEM;
     }
     *newest = r->offset;
@@ -89,7 +89,7 @@ static int take_key(search_live *l, const cnk_record *r) {
 
 static int take_record(search_live *l, const cnk_record *r) {
     const cnk_text key = {(const char *)r->key, (size_t)r->key_len};
-    if (l->pass == PASS_REPEATS) return r->key && cnk_query_filter_repeats(l->filter, key) ? take_key(l, r) : 0;
+    if (l->pass == PASS_REPEATS) return r->key && cnk_query_filter_repeats(l->keys.filter, key) ? take_key(l, r) : 0;
 
     doubt(l->target->zones, l->seen, r->offset);
     l->seen = r->offset + 1;
@@ -97,17 +97,27 @@ static int take_record(search_live *l, const cnk_record *r) {
     if (l->pass == PASS_ALL) return take_key(l, r);
 
     cnk_query_partitioners_try(l->target, r->key, key.len);
-    return cnk_query_filter_add(l->filter, key, zone_of(l->target->zones, r->offset));
+    return cnk_query_filter_add(l->keys.filter, key, zone_of(l->target->zones, r->offset), l->target->zones->doubted);
 }
 
 /* Returns the first offset from this one on that the pass needs, or one from the log's end on. */
 static int64_t next_needed(const search_live *l, int64_t offset) {
     const search_zones *z = l->target->zones;
     uint32_t zone = zone_of(z, offset);
-    if (l->pass != PASS_REPEATS || l->filter->has_repeats[zone]) return offset;
+    if (l->pass != PASS_REPEATS || l->keys.filter->has_repeats[zone]) return offset;
 
-    while (zone < SEARCH_ZONES && !l->filter->has_repeats[zone]) zone++;
+    while (zone < SEARCH_ZONES && !l->keys.filter->has_repeats[zone]) zone++;
     return zone < SEARCH_ZONES ? z->first + ((int64_t)zone << z->shift) : l->target->log_end;
+}
+
+/* Returns the end of the needed offsets that begin with this one. */
+static int64_t needed_end(const search_live *l, int64_t offset) {
+    const search_zones *z = l->target->zones;
+    uint32_t zone = zone_of(z, offset);
+    if (l->pass != PASS_REPEATS) return l->target->log_end;
+
+    while (zone < SEARCH_ZONES && l->keys.filter->has_repeats[zone]) zone++;
+    return z->first + ((int64_t)zone << z->shift);
 }
 
 /* Reads ahead, since each key misses the cache in the filter. Returns 1 if more records may follow, 0, or an error. */
@@ -115,10 +125,11 @@ static int take_some(search_live *l, cnk_records *records) {
     cnk_record ahead[RECORDS_AHEAD], *end = ahead;
     int more = 1;
     for (; end < ahead + RECORDS_AHEAD && (more = cnk_records_next(records, end)) == 1; end++)
-        if (l->filter && end->key)
-            cnk_query_filter_prefetch(l->filter, (cnk_text){(const char *)end->key, (size_t)end->key_len});
+        if (l->keys.filter && end->key)
+            cnk_query_filter_prefetch(l->keys.filter, (cnk_text){(const char *)end->key, (size_t)end->key_len});
 
     int rc = 0;
+    l->taken += (uint64_t)(end - ahead);
     for (const cnk_record *r = ahead; r < end && !rc; r++)
         if (r->offset >= l->at && r->offset < l->target->log_end) rc = take_record(l, r);
     return rc ? rc : more;
@@ -133,6 +144,25 @@ static int take_batch(search_live *l) {
     return rc;
 }
 
+/* Sorts the offsets that were added since the last call, and merges them with the others. Returns 0 or ENOMEM. */
+static int sort_replaced(search_live *l) {
+    search_target *t = l->target;
+    size_t old = l->sorted, added = t->replaced_count - old;
+    if (added == 0) return 0;
+
+    qsort(t->replaced + old, added, sizeof *t->replaced, compare_offsets);
+    l->sorted = t->replaced_count;
+    if (old == 0) return 0;
+
+    int64_t *tail = cnk_malloc(added * sizeof *tail);
+    if (!tail) return CHRONIK_ENOMEM;
+    memcpy(tail, t->replaced + old, added * sizeof *tail);
+    for (int64_t *to = t->replaced + l->sorted; added > 0;)
+        *--to = old > 0 && t->replaced[old - 1] > tail[added - 1] ? t->replaced[--old] : tail[--added];
+    cnk_free(tail);
+    return 0;
+}
+
 static int64_t take_keys(chronik_job *job) {
     query_search *s = CNK_CONTAINER(job, query_search, live.job.job);
     search_live *l = &s->live;
@@ -141,30 +171,42 @@ static int64_t take_keys(chronik_job *job) {
         l->error = rc < 0 ? rc : take_batch(l);
         if (cnk_query_now_ns(s) >= until) return 0;
     }
-    if (next_needed(l, l->fetch.next) >= l->target->log_end && l->target->replaced)
-        qsort(l->target->replaced, l->target->replaced_count, sizeof(int64_t), compare_offsets);
+    if (!l->error && next_needed(l, l->fetch.next) >= l->target->log_end) l->error = sort_replaced(l);
     return CHRONIK_JOB_DONE;
 }
 
-static void keys_clear(search_live *l) {
-    cnk_map_free(&l->newest);
-    cnk_arena_free(&l->keys);
-    cnk_arena_init(&l->keys, KEYS_CHUNK_BYTES, 0);
-}
-
-/* Begins the partition again. */
+/* Begins the partition again. One that has grown since the last search gets slots for further keys. */
 static int filter_begin(search_live *l) {
     search_target *t = l->target;
-    keys_clear(l);
+    const size_t slots = cnk_query_filter_slots((uint64_t)(t->log_end - t->floor) * (l->is_resumed ? 2 : 1));
+    cnk_query_keys_clear(&l->keys);
     l->replaced -= t->replaced_count;
-    t->replaced_count = 0;
+    t->replaced_count = l->sorted = 0;
+    l->is_resumed = false;
     l->pass = PASS_FILTER;
     l->at = l->seen = t->floor;
 
-    l->filter = cnk_calloc(1, sizeof *l->filter + filter_slots(t) * sizeof(uint32_t));
-    if (!l->filter) return CHRONIK_ENOMEM;
-    l->filter->size = filter_slots(t);
+    l->keys.filter = cnk_calloc(1, sizeof *l->keys.filter + slots * sizeof(uint32_t));
+    if (!l->keys.filter) return CHRONIK_ENOMEM;
+    l->keys.filter->size = slots;
     return 0;
+}
+
+/* Returns whether the fetched batches lack a record. Markers and aborted records count as records here. */
+static bool has_gap(const cnk_service_scan *f) {
+    int64_t next = f->offset;
+    for (cnk_slices at = {f->part.slices, 0, f->part.bytes}; at.left >= CNK_BATCH_HEADER_BYTES;) {
+        uint8_t head[CNK_BATCH_HEADER_BYTES];
+        cnk_slices_copy(&at, head, sizeof head);
+        const int64_t base = (int64_t)cnk_load_be64(head);
+        const uint32_t count = cnk_load_be32(head + AT_COUNT);
+        const size_t rest = cnk_load_be32(head + AT_LENGTH) + AT_LENGTH + sizeof(uint32_t) - sizeof head;
+        if (base > next || count != cnk_load_be32(head + AT_LAST_DELTA) + 1 || rest > at.left) return true;
+
+        next = base + count;
+        cnk_slices_copy(&at, NULL, rest);
+    }
+    return next < f->next;
 }
 
 static void keys_taken(search_job *job) {
@@ -173,7 +215,8 @@ static void keys_taken(search_job *job) {
     t->error = l->error;
     l->at = next_needed(l, l->fetch.next);
 
-    if (l->pass == PASS_ALL && l->error == CHRONIK_ETOOLARGE) {
+    const bool is_full = l->error == CHRONIK_ETOOLARGE && (l->pass == PASS_ALL || l->is_resumed);
+    if (is_full || (!l->error && l->is_resumed && l->pass != PASS_REPEATS && has_gap(&l->fetch))) {
         t->error = filter_begin(l);
     } else if (l->pass != PASS_REPEATS && l->at >= t->log_end) {
         doubt(t->zones, l->seen, t->log_end);
@@ -183,7 +226,8 @@ static void keys_taken(search_job *job) {
         }
     }
 
-    cnk_query_reserve_work(job->search, keys_bytes(l) + (l->filter ? l->filter->size * sizeof(uint32_t) : 0));
+    cnk_counter_add(&job->search->service->keys_read, l->taken);
+    l->taken = 0;
     cnk_service_scan_end(&l->fetch);
     cnk_query_go_on(job->search);
 }
@@ -206,8 +250,10 @@ static int zones_new(search_target *t) {
 /* False: there is none. */
 static bool target_next(query_search *s) {
     search_live *l = &s->live;
-    keys_clear(l);
-    cnk_free(l->filter);
+    if (l->keys.filter) memset(l->keys.filter->has_repeats, 0, sizeof l->keys.filter->has_repeats);
+    if (l->target && !l->target->error && !cnk_query_check_given_up(s)) cnk_query_keys_keep(s);
+    cnk_query_keys_clear(&l->keys);
+
     while (l->next < s->open_count && !s->open[l->next]->has_documents) l->next++;
     const bool more = l->next < s->open_count && !cnk_query_check_given_up(s);
     *l = (search_live){.target = more ? s->open[l->next] : NULL,
@@ -218,6 +264,7 @@ static bool target_next(query_search *s) {
 
     l->at = l->seen = l->target->floor;
     s->error = zones_new(l->target);
+    if (!s->error) cnk_query_keys_resume(s);
     return true;
 }
 
@@ -225,9 +272,10 @@ bool cnk_query_live_find(query_search *s) {
     search_live *l = &s->live;
     do {
         search_target *t = l->target;
+        if (t) cnk_query_reserve_work(s, cnk_query_keys_bytes(&l->keys) + l->replaced * sizeof(int64_t));
         if (!t || t->error || l->at >= t->log_end || cnk_query_check_given_up(s)) continue;
         if (cnk_query_now_ns(s) < s->deadline_ns) {
-            cnk_query_fetch_range(s, &l->fetch, t, (cnk_offsets){l->at, t->log_end}, fetched);
+            cnk_query_fetch_range(s, &l->fetch, t, (cnk_offsets){l->at, needed_end(l, l->at)}, fetched);
             return true;
         }
         t->error = CHRONIK_ETIMEDOUT;

@@ -27,6 +27,10 @@ void cnk_query_metrics_put(const cnk_query_service *all, cnk_writer *w) {
                        "Records that searches have parsed for the weights of scores.", cnk_counter_get(&all->sampled));
     cnk_prometheus_one(w, "chronik_search_sample_cache_bytes", "gauge",
                        "Memory that spares repeated searches this parsing.", all->tallies.bytes);
+    cnk_prometheus_one(w, "chronik_search_keys_read_total", "counter",
+                       "Records that searches have read to find replaced documents.", cnk_counter_get(&all->keys_read));
+    cnk_prometheus_one(w, "chronik_search_key_cache_bytes", "gauge",
+                       "Memory that spares repeated searches this reading.", all->keys.bytes);
     cnk_decode_metrics_put(all->rt->decode, w);
     cnk_guard_metrics_put(all->rt->guard, w);
     const cnk_indexer *index = all->indexer;

@@ -32,8 +32,13 @@ void cnk_query_service_size(cnk_query_service *service, size_t processors) {
 void cnk_query_service_init(cnk_query_service *service, cnk_runtime *rt) {
     *service = (cnk_query_service){.rt = rt, .round_bytes = SEARCH_ROUND_BYTES, .step_ns = SEARCH_STEP_NS};
     cnk_query_service_size(service, cnk_processors() / 2);
-    service->tallies.idle_ms = SEARCH_TALLIES_IDLE_MS;
+    service->tallies = (search_cache){.rt = rt, .bytes_max = SEARCH_TALLIES_BYTES, .idle_ms = SEARCH_TALLIES_IDLE_MS};
+    service->keys =
+        (search_cache){.rt = rt,
+                       .bytes_max = cnk_budget_scale(&rt->budget, CNK_BUDGET_INDEX_CACHE, SEARCH_KEPT_KEYS_BYTES),
+                       .idle_ms = SEARCH_KEPT_KEYS_IDLE_MS};
     cnk_list_init(&service->tallies.kept);
+    cnk_list_init(&service->keys.kept);
     cnk_list_init(&service->jobs);
     cnk_list_init(&service->running);
     cnk_list_init(&service->waiting);

@@ -41,8 +41,11 @@ enum {
     SEARCH_ZONES = 1024,           /* equal ranges of a compacted partition's offsets */
     SEARCH_BARS = 120,
     SEARCH_TALLIES_BYTES = 4 << 20, /* kept between searches, for scores */
-    SEARCH_TALLIES_MAX = 512,       /* pairs of a query and a partition that have some */
-    SEARCH_TALLIES_IDLE_MS = 30000  /* without a scored search; then they are freed */
+    SEARCH_TALLIES_IDLE_MS = 30000, /* without a scored search; then they are freed */
+    SEARCH_KEPT_KEYS_BYTES =
+        INDEX_CACHE_BYTES / 2, /* kept between searches for documents; the splits' cache lends it */
+    SEARCH_KEPT_KEYS_IDLE_MS = 120000,
+    SEARCH_CACHED_MAX = 512 /* entries of each of these two caches */
 };
 #define SEARCH_READ_BYTES_MAX (UINT64_C(4) << 30) /* by one request, on one node */
 #define SEARCH_DOCUMENTS_PARAMETER "documents"
@@ -87,10 +90,10 @@ typedef struct search_target {
     bool lacks_schemas;      /* the registry is unavailable: bytes are searched, and the partition counts as failed */
     bool lacks_fields;       /* an aggregation needs the fields of unreadable records. That fails it too */
     /* live.c's */
-    bool has_documents; /* documents are asked for, and the topic is compacted */
-    bool needs_values;  /* documents are asked for, so tombstones do not count */
-    int64_t log_end;    /* `end` may lie before it */
-    int64_t *replaced;  /* offsets whose keys have newer records, sorted */
+    bool has_documents;         /* documents are asked for, and the topic is compacted */
+    bool needs_values;          /* documents are asked for, so tombstones do not count */
+    int64_t log_start, log_end; /* `start` and `end` may lie between them */
+    int64_t *replaced;          /* offsets whose keys have newer records, sorted */
     size_t replaced_count;
     struct search_zones *zones; /* NULL: its keys have not been read */
     uint8_t ruled_out;          /* the partitioners that would have put one of its keys elsewhere; partitioners.h */
@@ -159,12 +162,13 @@ typedef struct search_sample { /* sample.c */
     search_job job;
 } search_sample;
 
-typedef struct search_tallies { /* tallies.c */
-    cnk_list kept;              /* the least recently used come first */
-    size_t bytes;
+typedef struct search_cache { /* cache.c */
+    cnk_runtime *rt;
+    cnk_list kept; /* the least recently used come first */
+    uint64_t bytes, bytes_max;
     uint32_t idle_ms;
     chronik_timer *timer; /* NULL: nothing is kept */
-} search_tallies;
+} search_cache;
 
 typedef struct search_filter { /* key_filter.c */
     size_t size, count;
@@ -172,17 +176,36 @@ typedef struct search_filter { /* key_filter.c */
     uint32_t slots[];
 } search_filter;
 
+typedef struct search_zones { /* live.c */
+    int64_t first;            /* offset */
+    unsigned shift;           /* a zone has 2^shift offsets */
+    bool doubted[SEARCH_ZONES];
+} search_zones;
+
+typedef struct search_keys { /* of one partition */
+    search_filter *filter;   /* NULL: the map has all keys, and not only the filter's suspects */
+    cnk_map newest;          /* a key's offset, in `arena` */
+    cnk_arena arena;
+} search_keys;
+
+typedef struct search_stamp { /* kept_keys.c; it has no padding */
+    uint64_t stream, version; /* the second as in cnk_tier_dirt */
+    int64_t start;
+    int32_t partitions, key_partitions;
+} search_stamp;
+
 typedef struct search_live { /* live.c */
     search_target *target;   /* whose keys are read; NULL: none */
     size_t next;             /* in query_search.open */
     enum { PASS_ALL, PASS_FILTER, PASS_REPEATS } pass;
     int64_t at, seen; /* seen: behind the last record */
     int error;
-    search_filter *filter; /* NULL in PASS_ALL */
-    cnk_map newest;        /* a key's offset, in `keys` */
-    cnk_arena keys;
-    size_t capacity;   /* of target->replaced */
-    uint64_t replaced; /* of all targets */
+    search_keys keys;
+    search_stamp stamp;      /* from before the first read */
+    bool is_resumed;         /* an earlier search has read the first keys */
+    size_t capacity, sorted; /* of target->replaced */
+    uint64_t taken;          /* records that are not in the service's count yet */
+    uint64_t replaced;       /* of all targets */
     cnk_service_scan fetch;
     search_job job;
 } search_live;
@@ -396,8 +419,8 @@ typedef struct cnk_query_service { /* all searches of a node; shard 0's */
     uint64_t step_ns;               /* of a job that asks the index */
     cnk_list jobs;                  /* search_job.link: those that wait for a thread */
     size_t jobs_running, scheduled; /* scheduled: searches that have tasks */
-    search_tallies tallies;
-    cnk_counter outcomes[SEARCH_OUTCOMES], bytes, tasks, sampled;
+    search_cache tallies, keys;
+    cnk_counter outcomes[SEARCH_OUTCOMES], bytes, tasks, sampled, keys_read;
     cnk_latency latency;
 } cnk_query_service;
 

@@ -59,7 +59,9 @@ static void take_sample(query_search *s) {
 }
 
 static void find_live(query_search *s) {
-    if (!cnk_query_live_find(s)) phase_begin(s, take_sample);
+    if (cnk_query_live_find(s)) return;
+    if (s->service->indexer) s->service->indexer->cache.lent_bytes = s->service->keys.bytes;
+    phase_begin(s, take_sample);
 }
 
 /* ---- the index ---------------------------------------------------------------------------------------------------------- */
@@ -111,6 +113,7 @@ static void take_bound(const query_search *s, search_target *t, const cnk_servic
     const int64_t end = s->kind == SEARCH_TOPICS && b->high_watermark > b->end ? b->high_watermark : b->end;
     t->unconfirmed = b->unconfirmed;
     t->local_end = b->local_end;
+    t->log_start = b->start;
     t->log_end = b->end;
     t->newest_ms = b->newest_ms;
     t->stale = b->behind_ms >= CNK_SERVICE_STALE_MS;

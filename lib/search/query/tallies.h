@@ -8,7 +8,5 @@
 void cnk_query_tallies_copy(const cnk_query_service *service, const cnk_writer *key, cnk_writer *rows);
 /* Copies the rows, which replace those of the key. Without memory, or after a writer's error, nothing is kept. */
 void cnk_query_tallies_keep(cnk_query_service *service, const cnk_writer *key, const cnk_writer *rows);
-/* Frees all kept rows, and their timer. */
-void cnk_query_tallies_drop(cnk_query_service *service);
 
 #endif
