@@ -276,28 +276,30 @@ bool cnk_json_is(const cnk_json_value *value, const char *text) {
 
 void cnk_json_write(cnk_writer *to, const void *text, size_t len) {
     static const char digits_of[] = "0123456789abcdef";
-    const uint8_t *p = text, *end = p + len, *from = p;
-    cnk_write_u8(to, '"');
-    while (p < end) {
-        const uint8_t *at = p;
-        if (*p >= 0x20 && *p < 0x80 && *p != '"' && *p != '\\' && *p != 0x7f) {
-            p++;
-            continue;
+    enum { CHARACTER_BYTES_MAX = 6 };
+    uint8_t room[512], *out = room; /* JSON in a string has many escapes, so the writer gets larger pieces */
+    *out++ = '"';
+    for (const uint8_t *p = text, *end = p + len; p < end;) {
+        const uint8_t *at = p, c = *p;
+        if (out >= room + sizeof room - CHARACTER_BYTES_MAX) {
+            cnk_write_bytes(to, room, (size_t)(out - room));
+            out = room;
         }
-        const int32_t c = cnk_utf8_next(&p, end);
-        if (c >= 0x80) continue;
-        cnk_write_bytes(to, from, (size_t)(at - from));
-        from = p;
-        if (c < 0) {
-            cnk_write_bytes(to, "\xef\xbf\xbd", 3);
-        } else if (c == '"' || c == '\\') {
-            cnk_write_u8(to, '\\');
-            cnk_write_u8(to, (uint8_t)c);
+
+        if (c >= 0x20 && c < 0x7f) {
+            if (c == '"' || c == '\\') *out++ = '\\';
+            *out++ = *p++;
+        } else if (c < 0x80) {
+            const char code[CHARACTER_BYTES_MAX] = {'\\', 'u', '0', '0', digits_of[c >> 4], digits_of[c & 15]};
+            memcpy(out, code, sizeof code);
+            out += sizeof code;
+            p++;
+        } else if (cnk_utf8_next(&p, end) >= 0) {
+            while (at < p) *out++ = *at++;
         } else {
-            const char code[6] = {'\\', 'u', '0', '0', digits_of[c >> 4], digits_of[c & 15]};
-            cnk_write_bytes(to, code, sizeof code);
+            out += cnk_utf8_put(0xfffd, out);
         }
     }
-    if (p > from) cnk_write_bytes(to, from, (size_t)(p - from));
-    cnk_write_u8(to, '"');
+    *out++ = '"';
+    cnk_write_bytes(to, room, (size_t)(out - room));
 }
