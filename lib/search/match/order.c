@@ -161,8 +161,24 @@ static cnk_text number_of(uint8_t kind, cnk_text value, char room[2 * CNK_DIGITS
     return number;
 }
 
+/* Digits alone, without a leading zero. */
+static bool is_natural(cnk_text number) {
+    size_t len = 0;
+    while (len < number.len && number.p[len] >= '0' && number.p[len] <= '9') len++;
+    return len == number.len && len > 0 && number.p[0] != '0';
+}
+
+static int compare_naturals(cnk_text a, cnk_text b) {
+    size_t at = 0;
+    if (a.len != b.len) return a.len < b.len ? -1 : 1;
+
+    while (at + 1 < a.len && a.p[at] == b.p[at]) at++;
+    return a.p[at] - b.p[at];
+}
+
 static int compare_alike(uint8_t kind, cnk_text a, cnk_text b) {
     cnk_decimal x, y;
+    if (kind == RANK_NUMBER && is_natural(a) && is_natural(b)) return compare_naturals(a, b);
     if (kind == RANK_SCORE) return (score_in(a) > score_in(b)) - (score_in(a) < score_in(b));
     if (kind == RANK_NUMBER && cnk_decimal_read(a, &x) && cnk_decimal_read(b, &y)) return cnk_decimal_compare(&x, &y);
     return kind == RANK_ADDRESS ? cnk_ip_compare(a, b) : cnk_search_compare_texts(a, b);
