@@ -277,8 +277,8 @@ static int tell_error(const char *body) {
     return FAILED;
 }
 
-void search_tell_notes(const char *body) {
-    const char *notes = cnk_json_view_member(cnk_json_view_member(body, "_chronik"), "notes");
+void search_tell_notes(const char *own) {
+    const char *notes = cnk_json_view_member(own, "notes");
     for (const char *at = cnk_json_view_next(notes, NULL); at; at = cnk_json_view_next(notes, at)) {
         size_t len;
         char *note = text_from_json(at, &len);
@@ -303,7 +303,7 @@ static bool ask_for(searching *s, bool ends, http_response *a) {
     const bool failed = !json || http_post_json(s->config, s->target, json, a);
     free(json);
     if (failed) return false;
-    search_tell_notes(a->body);
+    search_tell_notes(cnk_json_view_member(a->body, "_chronik"));
     warn_of_cut(a->body);
     if (a->status == 200) return true;
     tell_error(a->body);

@@ -17,8 +17,8 @@ typedef struct search_options {
 extern const char search_help[]; /* its options, each at the start of a line */
 /* Takes its own options out of the words, where they are those of a search; false: one of them makes no sense, which has been told. */
 bool search_take(int *argc, char **argv, search_options *ret_options);
-/* Prints the notes in the response to a search, each once in a run. */
-void search_tell_notes(const char *body);
+/* Prints the notes in the member `_chronik` of a response, each once in a run. NULL-safe. */
+void search_tell_notes(const char *own);
 /* 0: found; 1: not; 2: it failed, or not all could be looked at. */
 int search(const chronik_config *config, const search_options *options, int count, char **words);
 

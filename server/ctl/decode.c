@@ -1,5 +1,6 @@
 /* See decode.h. A search for a window of offsets brings the records decoded. So the node's schemas and the topic's
- * value.schema apply, and the user needs no right but READ. */
+ * value.schema apply, and the user needs no right but READ. The route for records has other rules: it keeps a string's quotes, and decodes
+ * fewer values of 8 bytes. Each response is parsed once. */
 #include "decode.h"
 
 #include <inttypes.h>
@@ -9,11 +10,22 @@
 #include "common/search.h"
 #include "common/text.h"
 #include "daemon.h"
+#include "platform/base/json.h"
 #include "platform/base/json_view.h"
 #include "platform/base/json_writer.h"
 #include "print.h"
 
 enum { WINDOW_FIRST = 64, WINDOW_MAX = 4096 };
+enum { KEY, VALUE, PARTS };
+enum { DEPTH_RESPONSE = 1, DEPTH_HITS, DEPTH_LIST, DEPTH_HIT, DEPTH_MEMBER, DEPTH_PART };
+
+typedef struct hit {
+    int64_t offset;
+    struct hit_part {
+        bool has_format;
+        cnk_text text, message; /* in the response, with escapes */
+    } parts[PARTS];
+} hit;
 
 static struct {
     chronik_config *config;
@@ -21,8 +33,9 @@ static struct {
     int32_t partition;
     int64_t offset, size; /* of the last record; of the window */
     http_response answer;
-    const char *hits, *hit; /* the first that has not been passed */
-    char *key, *value, *key_message, *value_message;
+    hit hits[WINDOW_MAX];
+    size_t count, next; /* next: the first hit that has not been passed */
+    char *texts[PARTS], *messages[PARTS];
 } window;
 
 static const char *member_of(const char *object, const char *outer, const char *name) {
@@ -33,12 +46,49 @@ static void check_answer(const char *body) {
     size_t len;
     const char *failure = cnk_json_view_next(member_of(body, "_shards", "failures"), NULL);
     const char *late = cnk_json_view_member(body, "timed_out");
-    search_tell_notes(body);
     if (window.answer.status == 200 && !failure && late && *late == 'f') return;
     const char *why =
         text_from_json(failure ? member_of(failure, "reason", "reason") : member_of(body, "error", "reason"), &len);
     ctl_die(CTL_FAILED, "cannot decode %s/%" PRId32 ": %s", window.topic, window.partition,
             why ? why : "the node refused the search, or did not end it in time");
+}
+
+/* Takes the member that `names` leads to, if it belongs to a hit. */
+static void take_member(const cnk_json *json, const cnk_text names[DEPTH_PART + 1]) {
+    hit *h = &window.hits[window.count - 1];
+    if (json->depth == DEPTH_MEMBER && cnk_text_is(names[DEPTH_HIT], "_source") &&
+        cnk_text_is(names[DEPTH_MEMBER], "offset"))
+        h->offset = strtoll(json->text.p, NULL, 10);
+    if (json->depth != DEPTH_PART || !cnk_text_is(names[DEPTH_HIT], "_decoded")) return;
+
+    struct hit_part *part = &h->parts[cnk_text_is(names[DEPTH_MEMBER], "key") ? KEY : VALUE];
+    if (cnk_text_is(names[DEPTH_PART], "format")) part->has_format = true;
+    if (cnk_text_is(names[DEPTH_PART], "text")) part->text = json->text;
+    if (cnk_text_is(names[DEPTH_PART], "message")) part->message = json->text;
+}
+
+static void take_hits(const char *body) {
+    cnk_text names[DEPTH_PART + 1] = {{0}}; /* of the member at hand, at each depth */
+    bool in_hits = false;
+    cnk_json json;
+    cnk_json_open(&json, body, strlen(body));
+    window.count = window.next = 0;
+
+    for (cnk_json_type type; (type = cnk_json_next(&json)) > CNK_JSON_END;) {
+        if (type == CNK_JSON_NAME && json.depth <= DEPTH_PART) {
+            names[json.depth] = json.text;
+            if (json.depth <= DEPTH_HITS)
+                in_hits = json.depth == DEPTH_HITS && cnk_text_is(names[DEPTH_RESPONSE], "hits");
+        } else if (type == CNK_JSON_OBJECT && json.depth == DEPTH_HITS &&
+                   cnk_text_is(names[DEPTH_RESPONSE], "_chronik")) {
+            search_tell_notes((const char *)json.p - 1);
+        } else if (in_hits && type == CNK_JSON_OBJECT && json.depth == DEPTH_HIT) {
+            if (window.count == WINDOW_MAX) ctl_die(CTL_FAILED, "the node has sent more records than were asked for");
+            window.hits[window.count++] = (hit){.offset = -1};
+        } else if (in_hits && window.count > 0 && (type == CNK_JSON_STRING || type == CNK_JSON_NUMBER)) {
+            take_member(&json, names);
+        }
+    }
 }
 
 static void ask_from(int64_t offset) {
@@ -61,35 +111,35 @@ static void ask_from(int64_t offset) {
     if (http_post_json(window.config, "/_search", request, &window.answer))
         ctl_die(CTL_FAILED, "--decode needs the node's HTTP port");
     free(request);
+    take_hits(window.answer.body);
     check_answer(window.answer.body);
-    window.hits = member_of(window.answer.body, "hits", "hits");
-    window.hit = cnk_json_view_next(window.hits, NULL);
 }
 
 /* Returns whether the window has the offset. */
 static bool seek(int64_t offset) {
-    for (; window.hit; window.hit = cnk_json_view_next(window.hits, window.hit)) {
-        const char *number = member_of(window.hit, "_source", "offset");
-        const int64_t found = number ? strtoll(number, NULL, 10) : -1;
-        if (found >= offset) return found == offset;
-    }
-    return false;
+    while (window.next < window.count && window.hits[window.next].offset < offset) window.next++;
+    return window.next < window.count && window.hits[window.next].offset == offset;
 }
 
-static cnk_text text_of(const char *part, char **room) {
-    const char *decoded = member_of(window.hit, "_decoded", part);
-    size_t len = 0;
-    free(*room);
-    *room = text_from_json(cnk_json_view_member(decoded, "text"), &len);
-    if (!*room && cnk_json_view_member(decoded, "format"))
-        ctl_note("%s/%" PRId32 "/%" PRId64 " is too large to decode", window.topic, window.partition, window.offset);
+/* The result has a NUL, and lives in `room`. */
+static cnk_text unescaped(cnk_text text, char **room) {
+    if (!text.p) return text;
+    if (!(*room = realloc(*room, text.len + 1))) ctl_die(CTL_FAILED, "out of memory");
+
+    const size_t len = cnk_json_unescape(text, (uint8_t *)*room);
+    (*room)[len] = '\0';
     return (cnk_text){*room, len};
 }
 
-static const char *message_of(const char *part, char **room) {
-    size_t len;
-    free(*room);
-    return *room = text_from_json(cnk_json_view_member(member_of(window.hit, "_decoded", part), "message"), &len);
+static cnk_text text_of(int which) {
+    const struct hit_part *part = &window.hits[window.next].parts[which];
+    if (!part->text.p && part->has_format)
+        ctl_note("%s/%" PRId32 "/%" PRId64 " is too large to decode", window.topic, window.partition, window.offset);
+    return unescaped(part->text, &window.texts[which]);
+}
+
+static const char *message_of(int which) {
+    return unescaped(window.hits[window.next].parts[which].message, &window.messages[which]).p;
 }
 
 ctl_decoded ctl_decode(const ctl *c, const rd_kafka_message_t *m) {
@@ -97,16 +147,14 @@ ctl_decoded ctl_decode(const ctl *c, const rd_kafka_message_t *m) {
     const bool follows =
         m->partition == window.partition && m->offset > window.offset && strcmp(topic, window.topic) == 0;
     if (!window.config) window.config = ctl_node_config(c);
-    snprintf(window.topic, sizeof window.topic, "%s", topic);
+    if (!follows) snprintf(window.topic, sizeof window.topic, "%s", topic);
     window.partition = m->partition;
     window.offset = m->offset;
     if (!follows || !seek(m->offset)) {
         window.size = !follows ? WINDOW_FIRST : window.size < WINDOW_MAX ? window.size * 4 : WINDOW_MAX;
         ask_from(m->offset);
     }
-    if (seek(m->offset))
-        return (ctl_decoded){text_of("key", &window.key), text_of("value", &window.value),
-                             message_of("key", &window.key_message), message_of("value", &window.value_message)};
+    if (seek(m->offset)) return (ctl_decoded){text_of(KEY), text_of(VALUE), message_of(KEY), message_of(VALUE)};
     ctl_note("%s/%" PRId32 "/%" PRId64 " is not decoded: it was deleted meanwhile, or is not committed", topic,
              m->partition, m->offset);
     return (ctl_decoded){0};

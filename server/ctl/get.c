@@ -46,7 +46,7 @@ static bool suits_http(const char *key) {
 /* Narrows the ranges to the key's record, or to nothing, if the node can tell. */
 static void ask_node(const ctl *c, const lookup *l, ctl_spots *ranges) {
     const char *body = ctl_node_try_get(c, ctl_text("/%s/_doc/%s", l->topic, ctl_url_encoded(l->key.p)), ASK_TIMEOUT_S);
-    search_tell_notes(body);
+    search_tell_notes(cnk_json_view_member(body, "_chronik"));
     if (cnk_json_view_member(cnk_json_view_member(body, "_chronik"), "warnings")) return; /* it lacks a partition */
 
     const char *found = cnk_json_view_member(body, "found"), *source = cnk_json_view_member(body, "_source");
