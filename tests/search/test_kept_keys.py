@@ -40,6 +40,10 @@ def check(t):
     return metric(t.broker, 'chronik_search_keys_read_total') - before
 
 
+def is_counted_by_the_index(t):
+    return admin(t.broker, 'GET /_documents/t/_count')['_chronik']['bytes'] < INDEXED_BYTES / 10
+
+
 def compact(t):
     """The first round removes replaced records, and the second tombstones."""
     for _ in range(2):
@@ -58,12 +62,12 @@ def test_documents_follow_the_log(d, count):
         assert check(t) == 1
         for keys in f'k{count // 2} k1', 'k0 k1 k1', '-k2 new', 'k2 -k1':
             t.write(keys)
-            assert check(t) < count / 5 and check(t) == 0
+            assert check(t) < count / 5 and check(t) == 0 and is_counted_by_the_index(t)
 
         # No search sees this tombstone, and the index still has its key.
         t.write('-k5 new')
         compact(t)
-        assert check(t) >= count - 9 and check(t) == 0
+        assert check(t) >= count - 9 and check(t) == 0 and is_counted_by_the_index(t)
 
         t.write('-k6 new')
         check(t)

@@ -85,6 +85,22 @@ static void check_joined(const finder *f, uint64_t *yes) {
         cnk_set_clear(yes, f->words);
 }
 
+/* It alternates between the matches and the replaced offsets, so the fewer of the two set its time. */
+static void drop_replaced(finder *f, row_verdict v) {
+    int64_t replaced = cnk_finder_replaced_before(f, f->run.offsets.to);
+    for (uint32_t row = f->run.rows; replaced >= f->run.offsets.from && cnk_set_before(v.may, &row);) {
+        const int64_t offset = cnk_finder_offset(f, row);
+        if (replaced > offset) replaced = cnk_finder_replaced_before(f, offset + 1);
+
+        if (replaced == offset) {
+            cnk_set_remove(v.may, row);
+            cnk_set_remove(v.yes, row);
+        } else {
+            row = cnk_finder_rows_before(f, replaced + 1);
+        }
+    }
+}
+
 /* Leaves the taker's rows in verdict.yes, and fills `scanned`. */
 static void judge_run(answering *a) {
     finder *f = &a->f;
@@ -99,6 +115,7 @@ static void judge_run(answering *a) {
         cnk_set_clear(v.yes, f->words);
         cnk_set_clear(v.may, f->words);
     }
+    drop_replaced(f, v);
     if (promises && !f->source.error) cnk_rank_prepare(a->ranker, a->bar, v);
     if (promises && !a->bar.counts) cnk_set_and(v.may, v.may, a->ranker->promising, f->words);
     if (!cnk_finder_takes(f, f->run.offsets)) cnk_set_clear(v.yes, f->words);

@@ -111,6 +111,9 @@ static inline bool cnk_finder_has_mark(const finder *f, index_mark mark) { retur
 static inline bool cnk_finder_takes(const finder *f, cnk_offsets offsets) {
     return f->taker && !(f->taker->doubts && f->taker->doubts(f->taker->arg, offsets));
 }
+static inline int64_t cnk_finder_replaced_before(const finder *f, int64_t offset) {
+    return f->taker && f->taker->replaced_before ? f->taker->replaced_before(f->taker->arg, offset) : -1;
+}
 static inline bool cnk_finder_ranks(const finder *f) { return f->question->scorer && f->question->terms->ranks; }
 
 #endif

@@ -155,8 +155,10 @@ typedef struct cnk_split_taker {
     /* With a scorer: the bar for offsets below this one, and each record that passes it. `scored` returns 0 or an error. */
     cnk_bar (*bar)(void *arg, int64_t below);
     int (*scored)(void *arg, int64_t offset, float score);
-    /* Whether some of these records may be replaced or gone, so that the scan gets their matches. May be NULL. */
+    /* Whether some of these records may be gone, so that the scan gets their matches. May be NULL. */
     bool (*doubts)(void *arg, cnk_offsets offsets);
+    /* The greatest offset below this one whose record must not match, or -1. May be NULL. */
+    int64_t (*replaced_before)(void *arg, int64_t offset);
     bool skips_tombstones;
     void *arg;
 } cnk_split_taker;

@@ -109,6 +109,7 @@ bool cnk_shortcut_count(const finder *f, uint64_t *ret) {
     if (count == NOT_KNOWN ||
         (count > 0 && !(whole && cnk_finder_takes(f, s->place.offsets) && !f->question->terms->rows)))
         return false;
+    if (count > 0 && cnk_finder_replaced_before(f, s->place.offsets.to) >= s->place.offsets.from) return false;
     if (count > 0 && f->taker->skips_tombstones && s->marks >> MARK_TOMBSTONE & 1) return false;
     if (count > 0 && count <= CHECKED_ROWS_MAX && f->joined && !f->question->is_tiered) return false;
     if (count > 0) cnk_search_note(f->joined, DIFFERS_IN_WORDS);

@@ -157,6 +157,10 @@ static bool doubts(void *arg, cnk_offsets offsets) {
     return cnk_query_live_doubts(((const search_collector *)arg)->target, offsets);
 }
 
+static int64_t replaced_before(void *arg, int64_t offset) {
+    return cnk_query_replaced_before(((const search_collector *)arg)->target, offset);
+}
+
 cnk_split_taker cnk_query_collector_taker(search_collector *c) {
     const bool hits = c->page.wanted > 0 && !c->scorer;
     c->until_ns = cnk_query_now_ns(c->search) + c->search->service->step_ns;
@@ -175,6 +179,7 @@ cnk_split_taker cnk_query_collector_taker(search_collector *c) {
                              .bar = bar_below,
                              .scored = on_scored,
                              .doubts = c->target->has_documents ? doubts : NULL,
+                             .replaced_before = c->target->has_documents ? replaced_before : NULL,
                              .skips_tombstones = c->target->needs_values,
                              .arg = c};
 }

@@ -81,7 +81,7 @@ void cnk_query_keys_resume(query_search *s) {
     if (l->is_resumed) {
         l->keys = keys_move(&k->keys);
         l->pass = l->keys.filter ? PASS_FILTER : PASS_ALL;
-        l->at = l->seen = k->end;
+        l->at = k->end;
         l->capacity = l->sorted = t->replaced_count = k->replaced_count;
         l->replaced += k->replaced_count;
         t->replaced = k->replaced;

@@ -27,11 +27,10 @@ static size_t slot_of(const search_filter *f, cnk_text key, uint32_t *ret_tag) {
     return at;
 }
 
-int cnk_query_filter_add(search_filter *f, cnk_text key, uint32_t zone, bool doubted[SEARCH_ZONES]) {
+int cnk_query_filter_add(search_filter *f, cnk_text key, uint32_t zone) {
     uint32_t tag, *slot = &f->slots[slot_of(f, key, &tag)];
     if (*slot) {
-        const uint32_t first = *slot % SEARCH_ZONES;
-        if (!(*slot & REPEATS)) f->has_repeats[first] = doubted[first] = true;
+        if (!(*slot & REPEATS)) f->has_repeats[*slot % SEARCH_ZONES] = true;
         f->has_repeats[zone] = true;
         *slot |= REPEATS;
         return 0;

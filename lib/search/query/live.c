@@ -1,5 +1,5 @@
 /* Before a search for documents, each compacted partition is read from the search's first offset to the log's end. A map has the newest offset of
- * each key. The offsets that leave it go onto the target's list `replaced`.
+ * each key. The offsets that leave it go onto the target's list `replaced`. So do offsets without a record, since the index may still have one.
  *
  * Most keys of a log occur once. If the map grows too large for that, two other passes replace the first:
  *
@@ -22,6 +22,7 @@
 #include "search/query/reserve.h"
 
 enum { FEW_KEYS_BYTES = 4 << 20, KEYS_PER_REPLACED = 8, RECORDS_AHEAD = 32 };
+enum { GAP_OFFSETS_MAX = 1 << 20 }; /* on the lists of a search; a further gap makes its zones doubted */
 enum { AT_LENGTH = 8, AT_LAST_DELTA = 23, AT_COUNT = 57 }; /* in a batch's header */
 
 /* Offsets outside the zones count for the nearest. */
@@ -50,17 +51,57 @@ static int compare_offsets(const void *a, const void *b) {
     return (x > y) - (x < y);
 }
 
+/* Looks only at the first `count` offsets of the list. */
+static int64_t replaced_before(const search_target *t, size_t count, int64_t offset) {
+    size_t from = 0;
+    while (from < count) {
+        const size_t middle = from + (count - from) / 2;
+        if (t->replaced[middle] < offset)
+            from = middle + 1;
+        else
+            count = middle;
+    }
+    return from > 0 ? t->replaced[from - 1] : -1;
+}
+
+int64_t cnk_query_replaced_before(const search_target *t, int64_t offset) {
+    return replaced_before(t, t->replaced_count, offset);
+}
+
 bool cnk_query_is_live(const search_target *t, const cnk_record *r) {
-    return !(t->replaced && bsearch(&r->offset, t->replaced, t->replaced_count, sizeof *t->replaced, compare_offsets));
+    return cnk_query_replaced_before(t, r->offset + 1) != r->offset;
+}
+
+static int replace(search_live *l, int64_t offset) {
+    search_target *t = l->target;
+    if (cnk_array_reserve((void **)&t->replaced, &l->capacity, t->replaced_count + 1, sizeof offset))
+        return CHRONIK_ENOMEM;
+
+    t->replaced[t->replaced_count++] = offset;
+    l->replaced++;
+    return 0;
+}
+
+/* Notes that the offsets from `seen` up to this one have no record. PASS_REPEATS meets most gaps for a second time. */
+static int take_gap(search_live *l, int64_t end) {
+    int rc = 0;
+    if (end > l->seen && l->replaced + (uint64_t)(end - l->seen) > GAP_OFFSETS_MAX) {
+        doubt(l->target->zones, l->seen, end);
+        l->seen = end;
+    }
+
+    for (; l->seen < end && !rc; l->seen++)
+        if (replaced_before(l->target, l->sorted, l->seen + 1) != l->seen) rc = replace(l, l->seen);
+    return rc;
 }
 
 static size_t filter_slots(const search_target *t) { return cnk_query_filter_slots((uint64_t)(t->log_end - t->floor)); }
 
 static bool is_map_full(const search_live *l) {
     const uint64_t bytes = keys_bytes(l);
-    if (bytes > SEARCH_KEYS_BYTES) return true;
+    if (bytes > SEARCH_KEYS_BYTES + GAP_OFFSETS_MAX * sizeof(int64_t)) return true;
 
-    const bool are_unique = l->target->replaced_count < l->keys.newest.count / KEYS_PER_REPLACED;
+    const bool are_unique = l->keys.repeats < l->keys.newest.count / KEYS_PER_REPLACED;
     return l->pass == PASS_ALL && are_unique && bytes > FEW_KEYS_BYTES &&
            bytes > filter_slots(l->target) * sizeof(uint32_t);
 }
@@ -72,11 +113,8 @@ static int take_key(search_live *l, const cnk_record *r) {
     if (newest && *newest >= r->offset) return 0; /* an earlier search has taken it */
     if (is_map_full(l)) return CHRONIK_ETOOLARGE;
     if (newest) {
-        if (cnk_array_reserve((void **)&t->replaced, &l->capacity, t->replaced_count + 1, sizeof *newest))
-            return CHRONIK_ENOMEM;
-        t->replaced[t->replaced_count++] = *newest;
-        l->replaced++;
-        doubt(t->zones, *newest, *newest + 1);
+        if (replace(l, *newest)) return CHRONIK_ENOMEM;
+        l->keys.repeats++;
     } else {
         cnk_query_partitioners_try(t, r->key, len);
         newest = cnk_arena_alloc(&l->keys.arena, sizeof *newest + len);
@@ -89,15 +127,15 @@ static int take_key(search_live *l, const cnk_record *r) {
 
 static int take_record(search_live *l, const cnk_record *r) {
     const cnk_text key = {(const char *)r->key, (size_t)r->key_len};
-    if (l->pass == PASS_REPEATS) return r->key && cnk_query_filter_repeats(l->keys.filter, key) ? take_key(l, r) : 0;
-
-    doubt(l->target->zones, l->seen, r->offset);
+    const int rc = take_gap(l, r->offset);
     l->seen = r->offset + 1;
-    if (!r->key) return 0;
+    if (rc || !r->key) return rc;
+
+    if (l->pass == PASS_REPEATS) return cnk_query_filter_repeats(l->keys.filter, key) ? take_key(l, r) : 0;
     if (l->pass == PASS_ALL) return take_key(l, r);
 
     cnk_query_partitioners_try(l->target, r->key, key.len);
-    return cnk_query_filter_add(l->keys.filter, key, zone_of(l->target->zones, r->offset), l->target->zones->doubted);
+    return cnk_query_filter_add(l->keys.filter, key, zone_of(l->target->zones, r->offset));
 }
 
 /* Returns the first offset from this one on that the pass needs, or one from the log's end on. */
@@ -171,6 +209,9 @@ static int64_t take_keys(chronik_job *job) {
         l->error = rc < 0 ? rc : take_batch(l);
         if (cnk_query_now_ns(s) >= until) return 0;
     }
+
+    if (!l->error && !atomic_load(&s->stopped))
+        l->error = take_gap(l, l->fetch.next < l->target->log_end ? l->fetch.next : l->target->log_end);
     if (!l->error && next_needed(l, l->fetch.next) >= l->target->log_end) l->error = sort_replaced(l);
     return CHRONIK_JOB_DONE;
 }
@@ -184,7 +225,7 @@ static int filter_begin(search_live *l) {
     t->replaced_count = l->sorted = 0;
     l->is_resumed = false;
     l->pass = PASS_FILTER;
-    l->at = l->seen = t->floor;
+    l->at = t->floor;
 
     l->keys.filter = cnk_calloc(1, sizeof *l->keys.filter + slots * sizeof(uint32_t));
     if (!l->keys.filter) return CHRONIK_ENOMEM;
@@ -218,12 +259,9 @@ static void keys_taken(search_job *job) {
     const bool is_full = l->error == CHRONIK_ETOOLARGE && (l->pass == PASS_ALL || l->is_resumed);
     if (is_full || (!l->error && l->is_resumed && l->pass != PASS_REPEATS && has_gap(&l->fetch))) {
         t->error = filter_begin(l);
-    } else if (l->pass != PASS_REPEATS && l->at >= t->log_end) {
-        doubt(t->zones, l->seen, t->log_end);
-        if (l->pass == PASS_FILTER) {
-            l->pass = PASS_REPEATS;
-            l->at = next_needed(l, t->floor);
-        }
+    } else if (l->pass == PASS_FILTER && l->at >= t->log_end) {
+        l->pass = PASS_REPEATS;
+        l->at = next_needed(l, t->floor);
     }
 
     cnk_counter_add(&job->search->service->keys_read, l->taken);
@@ -235,6 +273,7 @@ static void keys_taken(search_job *job) {
 static void fetched(cnk_service_scan *f) {
     query_search *s = f->arg;
     s->live.error = f->error;
+    s->live.seen = s->live.at;
     cnk_query_job_submit(s, &s->live.job, take_keys, keys_taken);
 }
 
@@ -262,7 +301,7 @@ static bool target_next(query_search *s) {
                        .keys = l->keys};
     if (!more) return false;
 
-    l->at = l->seen = l->target->floor;
+    l->at = l->target->floor;
     s->error = zones_new(l->target);
     if (!s->error) cnk_query_keys_resume(s);
     return true;

@@ -8,7 +8,9 @@
 bool cnk_query_live_find(query_search *s);
 bool cnk_query_is_live(const search_target *t, const cnk_record *record); /* any thread, afterwards */
 
-/* Returns whether some of these offsets may be replaced, or have no record. An index cannot count there. Any thread. */
+/* Returns the greatest offset below this one that is replaced or has no record, or -1. Any thread. */
+int64_t cnk_query_replaced_before(const search_target *target, int64_t offset);
+/* Returns whether further ones among these offsets may have no record. An index cannot count there. Any thread. */
 bool cnk_query_live_doubts(const search_target *target, cnk_offsets offsets);
 
 #endif

@@ -93,7 +93,7 @@ typedef struct search_target {
     bool has_documents;         /* documents are asked for, and the topic is compacted */
     bool needs_values;          /* documents are asked for, so tombstones do not count */
     int64_t log_start, log_end; /* `start` and `end` may lie between them */
-    int64_t *replaced;          /* offsets whose keys have newer records, sorted */
+    int64_t *replaced;          /* offsets whose keys have newer records, or that have no record; sorted */
     size_t replaced_count;
     struct search_zones *zones; /* NULL: its keys have not been read */
     uint8_t ruled_out;          /* the partitioners that would have put one of its keys elsewhere; partitioners.h */
@@ -186,6 +186,7 @@ typedef struct search_keys { /* of one partition */
     search_filter *filter;   /* NULL: the map has all keys, and not only the filter's suspects */
     cnk_map newest;          /* a key's offset, in `arena` */
     cnk_arena arena;
+    size_t repeats; /* records whose key was in the map */
 } search_keys;
 
 typedef struct search_stamp { /* kept_keys.c; it has no padding */
