@@ -99,7 +99,9 @@ static size_t filter_slots(const search_target *t) { return cnk_query_filter_slo
 
 static bool is_map_full(const search_live *l) {
     const uint64_t bytes = keys_bytes(l);
-    if (bytes > SEARCH_KEYS_BYTES + GAP_OFFSETS_MAX * sizeof(int64_t)) return true;
+    const uint64_t gaps =
+        l->replaced < GAP_OFFSETS_MAX ? l->replaced : GAP_OFFSETS_MAX; /* at most; they cost no key its place */
+    if (bytes > SEARCH_KEYS_BYTES + gaps * sizeof(int64_t)) return true;
 
     const bool are_unique = l->keys.repeats < l->keys.newest.count / KEYS_PER_REPLACED;
     return l->pass == PASS_ALL && are_unique && bytes > FEW_KEYS_BYTES &&
