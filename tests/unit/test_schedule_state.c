@@ -234,6 +234,65 @@ START_TEST(every_start_gives_the_same_jobs) {
 }
 END_TEST
 
+/* ---- all heaps in order ---- */
+
+static void add_job(cnk_schedule_jobs *jobs, int64_t number) {
+    const int64_t due_ms = (int64_t)(cnk_hash_u64((uint64_t)number) % 5000);
+    ck_assert_int_eq(
+        cnk_schedule_job_add(jobs, &(cnk_schedule_job){.number = number, .position = number, .due_ms = due_ms}), 0);
+}
+
+static bool is_from(const cnk_schedule_job *job, cnk_schedule_rank from) {
+    return job->due_ms > from.due_ms || (job->due_ms == from.due_ms && job->number >= from.number);
+}
+
+static cnk_schedule_rank behind(const cnk_schedule_job *job) {
+    return (cnk_schedule_rank){job->due_ms, job->number + 1};
+}
+
+START_TEST(a_long_list_walks_the_heaps_a_few_times) {
+    enum { JOBS = 100000 };
+    const cnk_schedule_job *job = NULL;
+    cnk_schedule_rank from = {0, 0};
+    int listed = 0, walks = 0;
+    for (int n = 0; n < JOBS; n++) add_job(&state.jobs, n);
+
+    for (; cnk_schedule_job_from(&state.jobs, from, &job) == 0 && job && is_from(job, from); listed++) {
+        walks += memcmp(&state.jobs.window.from, &from, sizeof from) == 0;
+        from = behind(job);
+    }
+    ck_assert_int_eq(listed, JOBS);
+    ck_assert_int_lt(walks, 20);
+}
+END_TEST
+
+START_TEST(a_list_follows_each_change) {
+    cnk_schedule_jobs *jobs = &state.jobs;
+    cnk_schedule_rank from = {0, 0};
+    int64_t added = 0;
+    while (added < 1500) add_job(jobs, added++);
+
+    for (uint64_t step = 0; step < 8000; step++) {
+        const uint64_t dice = cnk_hash_u64(step + 77777);
+        cnk_schedule_job *other = cnk_schedule_job_by_number(jobs, (int64_t)((dice >> 16) % (uint64_t)added));
+        if (dice % 16 == 0) add_job(jobs, added++);
+        if (dice % 16 == 1 && other) cnk_schedule_job_remove(jobs, other);
+        if (dice % 16 > 10 && other) {
+            const cnk_schedule_stage away = dice % 16 > 12 ? CNK_JOB_CLAIMED : CNK_JOB_REFUSED;
+            cnk_schedule_job_move(jobs, other, other->stage == CNK_JOB_UNREAD ? away : CNK_JOB_UNREAD);
+        }
+
+        const cnk_schedule_job *wanted = NULL, *found = NULL;
+        for (const cnk_schedule_job *job = jobs->at + 1; job <= jobs->at + jobs->used; job++)
+            if (job->stage < CNK_JOB_HEAPS && is_from(job, from) && !(wanted && is_from(job, behind(wanted))))
+                wanted = job;
+        ck_assert(cnk_schedule_job_from(jobs, from, &found) == 0 && found == wanted);
+
+        from = found && dice % 1009 > 0 ? behind(found) : (cnk_schedule_rank){(int64_t)(dice % 3000), 0};
+    }
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("schedule_state");
     TCase *tc = tcase_create("state");
@@ -243,6 +302,8 @@ int main(void) {
     tcase_add_test(tc, a_loss_reopens_only_the_copies_in_the_gap);
     tcase_add_test(tc, a_start_without_its_pass_is_a_hole_until_it_is_reported);
     tcase_add_test(tc, a_lack_of_memory_ends_in_the_same_state);
+    tcase_add_test(tc, a_long_list_walks_the_heaps_a_few_times);
+    tcase_add_test(tc, a_list_follows_each_change);
     tcase_add_loop_test(tc, every_start_gives_the_same_jobs, 0, 60);
     suite_add_tcase(s, tc);
 

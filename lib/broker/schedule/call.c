@@ -122,8 +122,7 @@ bool cnk_schedule_serve(cnk_scheduler *s) {
             withdraw(s, op);
             return true;
         }
-        if (rc == 0 && op->kind == CNK_SCHEDULE_LIST) cnk_schedule_list(s, op);
-        answer(op, rc);
+        answer(op, rc == 0 && op->kind == CNK_SCHEDULE_LIST ? cnk_schedule_list(s, op) : rc);
     }
     return false;
 }

@@ -2,12 +2,13 @@
  * jobs, so only adding a job or a body can fail. */
 #include "broker/schedule/jobs.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 
-enum { CAPACITY_MIN = 64, BODY_OVERHEAD = 128 };
+enum { CAPACITY_MIN = 64, BODY_OVERHEAD = 128, WINDOW_MIN = 128, WINDOW_MAX = 16384 };
 
 static uint32_t index_of(const cnk_schedule_jobs *s, const cnk_schedule_job *job) { return (uint32_t)(job - s->at); }
 
@@ -39,9 +40,13 @@ uint32_t cnk_schedule_jobs_count(const cnk_schedule_jobs *s) {
 
 /* ---- heaps ------------------------------------------------------------------------------------------------------ */
 
-static bool is_before(const cnk_schedule_job *a, const cnk_schedule_job *b) {
-    return a->due_ms != b->due_ms ? a->due_ms < b->due_ms : a->number < b->number;
+static cnk_schedule_rank rank_of(const cnk_schedule_job *job) { return (cnk_schedule_rank){job->due_ms, job->number}; }
+
+static bool is_lower(cnk_schedule_rank a, cnk_schedule_rank b) {
+    return a.due_ms != b.due_ms ? a.due_ms < b.due_ms : a.number < b.number;
 }
+
+static bool is_before(const cnk_schedule_job *a, const cnk_schedule_job *b) { return is_lower(rank_of(a), rank_of(b)); }
 
 static void heap_set(cnk_schedule_jobs *s, uint32_t *heap, uint32_t at, uint32_t index) {
     heap[at] = index;
@@ -91,6 +96,80 @@ size_t cnk_schedule_jobs_list(cnk_schedule_jobs *s, cnk_schedule_stage stage, in
 
     for (size_t i = count; i-- > 0;) enter(s, ret_jobs[i], stage);
     return count;
+}
+
+/* ---- all heaps in order ----------------------------------------------------------------------------------------- */
+
+static int compare_ranks(const void *a, const void *b) {
+    const cnk_schedule_rank *x = a, *y = b;
+    return is_lower(*y, *x) - is_lower(*x, *y);
+}
+
+static size_t ranks_below(const cnk_schedule_window *w, cnk_schedule_rank rank) {
+    size_t from = 0;
+    for (size_t to = w->count; from < to;) {
+        const size_t middle = from + (to - from) / 2;
+        if (is_lower(w->at[middle], rank))
+            from = middle + 1;
+        else
+            to = middle;
+    }
+    return from;
+}
+
+/* A job enters the heaps. The window lacks it, and so ends before it. */
+static void window_cut(cnk_schedule_window *w, const cnk_schedule_job *job) {
+    if (is_lower(rank_of(job), w->from) || !is_lower(rank_of(job), w->to)) return;
+
+    w->to = rank_of(job);
+    w->count = ranks_below(w, w->to);
+}
+
+static void window_sort(cnk_schedule_window *w, size_t most) {
+    qsort(w->at, w->count, sizeof *w->at, compare_ranks);
+    if (w->count > most) w->to = w->at[w->count = most];
+}
+
+/* It visits all jobs before `from`, too. So each window of a long list is twice as large as the last one. */
+static int window_fill(cnk_schedule_jobs *s, cnk_schedule_rank from, size_t most) {
+    cnk_schedule_window *w = &s->window;
+    cnk_schedule_rank *at = cnk_realloc(w->at, 2 * most * sizeof *at);
+    if (!at) return CHRONIK_ENOMEM;
+    *w = (cnk_schedule_window){from, {INT64_MAX, INT64_MAX}, at, 0};
+
+    for (int stage = 0; stage < CNK_JOB_HEAPS; stage++) {
+        uint32_t open[2 * 32] = {0}; /* each level of the heap leaves one slot here */
+        for (size_t count = 1; count > 0;) {
+            const uint32_t slot = open[--count];
+            const cnk_schedule_rank rank = slot < s->counts[stage] ? rank_of(&s->at[s->heaps[stage][slot]]) : w->to;
+            if (!is_lower(rank, w->to)) continue;
+
+            if (!is_lower(rank, from)) w->at[w->count++] = rank;
+            if (w->count == 2 * most) window_sort(w, most);
+            open[count++] = 2 * slot + 2;
+            open[count++] = 2 * slot + 1;
+        }
+    }
+    window_sort(w, most);
+    return 0;
+}
+
+int cnk_schedule_job_from(cnk_schedule_jobs *s, cnk_schedule_rank from, const cnk_schedule_job **ret_job) {
+    const cnk_schedule_window *w = &s->window;
+    int rc = is_lower(from, w->from) || is_lower(w->to, from) || !w->at ? window_fill(s, from, WINDOW_MIN) : 0;
+
+    while (rc == 0) {
+        for (size_t i = ranks_below(w, from); i < w->count; i++) {
+            *ret_job = cnk_schedule_job_by_number(s, w->at[i].number);
+            if (*ret_job && (*ret_job)->stage < CNK_JOB_HEAPS && (*ret_job)->due_ms == w->at[i].due_ms) return 0;
+        }
+        if (w->to.number == INT64_MAX) break;
+
+        const size_t most = 2 * w->count < WINDOW_MAX ? 2 * w->count : WINDOW_MAX;
+        rc = window_fill(s, from, most > WINDOW_MIN ? most : WINDOW_MIN);
+    }
+    *ret_job = NULL;
+    return rc;
 }
 
 /* ---- bodies ----------------------------------------------------------------------------------------------------- */
@@ -176,6 +255,7 @@ int cnk_schedule_job_add(cnk_schedule_jobs *s, const cnk_schedule_job *from) {
     *job = *from;
     link_job(s, job);
     enter(s, job, (cnk_schedule_stage)from->stage);
+    window_cut(&s->window, job);
     s->bytes += job->bytes;
     return 0;
 }
@@ -206,6 +286,7 @@ void cnk_schedule_job_remove(cnk_schedule_jobs *s, cnk_schedule_job *job) {
 
 void cnk_schedule_job_move(cnk_schedule_jobs *s, cnk_schedule_job *job, cnk_schedule_stage stage) {
     CNK_ASSERT(stage != job->stage && stage <= CNK_JOB_CLAIMED);
+    if (job->stage >= CNK_JOB_HEAPS) window_cut(&s->window, job);
     leave(s, job);
     if (stage != CNK_JOB_READY && stage != CNK_JOB_CLAIMED) drop_body(s, job);
     enter(s, job, stage);
@@ -217,6 +298,7 @@ void cnk_schedule_jobs_free(cnk_schedule_jobs *s) {
     cnk_map_free(&s->bodies);
 
     for (int i = 0; i < CNK_JOB_HEAPS; i++) cnk_free(s->heaps[i]);
+    cnk_free(s->window.at);
     cnk_free(s->by_number);
     cnk_free(s->by_id);
     cnk_free(s->at);

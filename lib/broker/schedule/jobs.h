@@ -38,6 +38,16 @@ typedef struct cnk_schedule_job {
     bool is_refused; /* likewise, by the target */
 } cnk_schedule_job;
 
+typedef struct cnk_schedule_rank { /* the order of jobs */
+    int64_t due_ms, number;
+} cnk_schedule_rank;
+
+typedef struct
+    cnk_schedule_window { /* sorted ranks for lists: those of all heaps' jobs in [from, to), and of some that have left */
+    cnk_schedule_rank from, to, *at;
+    size_t count;
+} cnk_schedule_window;
+
 typedef struct cnk_schedule_jobs { /* zeroed: empty. A pointer to a job is valid until one is added */
     cnk_schedule_job *at;          /* from 1 to `used`; some are FREE */
     uint32_t used, capacity, first_free;
@@ -45,6 +55,7 @@ typedef struct cnk_schedule_jobs { /* zeroed: empty. A pointer to a job is valid
     uint32_t counts[CNK_JOB_FREE];
     cnk_map bodies; /* number → cnk_record */
     uint64_t bytes, body_bytes;
+    cnk_schedule_window window;
 } cnk_schedule_jobs;
 
 /* Frees all jobs, and leaves the set empty. */
@@ -72,6 +83,9 @@ cnk_schedule_job *cnk_schedule_job_first(const cnk_schedule_jobs *jobs, cnk_sche
 /* Lists the first jobs of such a stage that are due by `until_ms`, in order. Returns their count, at most `max`. */
 size_t cnk_schedule_jobs_list(cnk_schedule_jobs *jobs, cnk_schedule_stage stage, int64_t until_ms,
                               cnk_schedule_job **ret_jobs, size_t max);
+/* Finds the first job of all heaps from this rank on, or NULL. Calls that go on in order take about a constant time each.
+ * Returns 0 or ENOMEM. */
+int cnk_schedule_job_from(cnk_schedule_jobs *jobs, cnk_schedule_rank from, const cnk_schedule_job **ret_job);
 
 /* Copies the record as the body of a job that has none. An UNREAD job becomes READY. Returns 0 or ENOMEM. */
 int cnk_schedule_body_keep(cnk_schedule_jobs *jobs, cnk_schedule_job *job, const cnk_record *record);

@@ -1,6 +1,4 @@
-/* Answers a LIST: the counts, and the first jobs from a cursor on, or the jobs with given keys.
- *
- * A page walks the heaps only down to jobs that come after it. So its cost grows with its depth in the list, and not with the list. */
+/* Answers a LIST: the counts, and the first jobs from a cursor on, or the jobs with given keys. */
 #include "broker/schedule/runner.h"
 
 typedef struct listing {
@@ -40,24 +38,18 @@ static bool offer(const listing *l, const cnk_schedule_job *job) {
     return true;
 }
 
-static void offer_heap(const listing *l, const cnk_schedule_jobs *jobs, int stage) {
-    uint32_t open[2 * 32] = {0}; /* each level of the heap leaves one slot here */
-    for (size_t count = 1; count > 0;) {
-        const uint32_t at = open[--count];
-        if (at >= jobs->counts[stage] || !offer(l, &jobs->at[jobs->heaps[stage][at]])) continue;
-
-        open[count++] = 2 * at + 2;
-        open[count++] = 2 * at + 1;
-    }
-}
-
-static void offer_all(const listing *l, const cnk_schedule_state *state) {
+static int offer_all(const listing *l, cnk_schedule_state *state) {
     for (size_t n = 0; n < state->claim.job_count; n++)
         (void)offer(l, cnk_schedule_job_by_number(&state->jobs, state->claim.jobs[n].offset));
-    for (int stage = 0; stage < CNK_JOB_HEAPS; stage++) offer_heap(l, &state->jobs, stage);
+
+    const cnk_schedule_job *job = NULL;
+    int rc = cnk_schedule_job_from(&state->jobs, (cnk_schedule_rank){l->op->from.due_ms, l->op->from.number}, &job);
+    while (rc == 0 && job && offer(l, job))
+        rc = cnk_schedule_job_from(&state->jobs, (cnk_schedule_rank){job->due_ms, job->number + 1}, &job);
+    return rc;
 }
 
-void cnk_schedule_list(cnk_scheduler *s, cnk_schedule_call *op) {
+int cnk_schedule_list(cnk_scheduler *s, cnk_schedule_call *op) {
     const listing l = {s, op, op->limit < CNK_SCHEDULE_LIST_MAX ? op->limit : CNK_SCHEDULE_LIST_MAX};
     op->entry_count = 0;
     op->has_more = false;
@@ -67,10 +59,8 @@ void cnk_schedule_list(cnk_scheduler *s, cnk_schedule_call *op) {
         const cnk_schedule_job *job = cnk_schedule_state_find(&s->state, op->keys[i].bytes.p, op->keys[i].bytes.len);
         if (job) (void)offer(&l, job);
     }
-    if (l.limit > 0 && op->key_count == 0) {
-        offer_all(&l, &s->state);
-        offer_all(&l, &s->held.later);
-    }
+    if (l.limit > 0 && op->key_count == 0 && (offer_all(&l, &s->state) || offer_all(&l, &s->held.later)))
+        return CHRONIK_ENOMEM;
 
     const int64_t late_ms = cnk_schedule_late_ms(s);
     op->waiting = cnk_schedule_waiting(s);
@@ -79,4 +69,5 @@ void cnk_schedule_list(cnk_scheduler *s, cnk_schedule_call *op) {
 
     if (s->state.applied >= s->awaited) (void)cnk_schedule_target(s);
     cnk_schedule_explain(s, op->blocked);
+    return 0;
 }

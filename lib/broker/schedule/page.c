@@ -28,8 +28,13 @@ bool cnk_schedule_cursor_read(const char *text, cnk_schedule_cursor *ret_cursor)
 }
 
 static const cnk_schedule_item *item_at(const cnk_schedule_opened *read, const cnk_schedule_entry *e) {
-    for (const cnk_schedule_item *item = read->items; read->count > 0 && item < read->items + read->count; item++)
+    /* It begins where the entry stands if the items' offsets are consecutive. */
+    const size_t first = read->count > 0 ? (size_t)(e->position - read->items->record.offset) % read->count : 0;
+
+    for (size_t i = 0; i < read->count; i++) {
+        const cnk_schedule_item *item = &read->items[(first + i) % read->count];
         if (item->record.offset == e->position && cnk_schedule_number_of(item) == e->number) return item;
+    }
     return NULL;
 }
 

@@ -200,8 +200,8 @@ void cnk_schedule_copy_free(cnk_scheduler *s);
 bool cnk_schedule_trim(cnk_scheduler *s);
 /* Takes a step of a pass, if one is due. No claim may be open. */
 bool cnk_schedule_pass(cnk_scheduler *s);
-/* Fills in the answer to a LIST. */
-void cnk_schedule_list(cnk_scheduler *s, cnk_schedule_call *op);
+/* Fills in the answer to a LIST. Returns 0 or ENOMEM. */
+int cnk_schedule_list(cnk_scheduler *s, cnk_schedule_call *op);
 /* Answers the questions that the state can answer, and appends a CANCEL. */
 bool cnk_schedule_serve(cnk_scheduler *s);
 /* Ends the waiting questions with an error. */
