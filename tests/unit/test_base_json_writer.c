@@ -1,5 +1,6 @@
 /* The JSON writer: commas, values, fragments, streaming and errors. */
 #include <check.h>
+#include <stdio.h>
 
 #include "platform/base/json_writer.h"
 
@@ -114,6 +115,22 @@ START_TEST(members_are_spliced_in_and_taken_back) {
 }
 END_TEST
 
+/* Each kind of character meets the end of a piece that goes to the writer. */
+START_TEST(a_long_text_keeps_each_character) {
+    static const char characters[] = "\"\1\xf0\x9f\x99\x82\xff\x7f",
+                      escaped[] = "\\\"\\u0001\xf0\x9f\x99\x82\xef\xbf\xbd\\u007f";
+    char text[1200], wanted[sizeof text + sizeof escaped];
+    for (int blanks = 0; blanks < 1100; blanks++) {
+        snprintf(text, sizeof text, "%*s%s", blanks, "", characters);
+        snprintf(wanted, sizeof wanted, "\"%*s%s\"", blanks, "", escaped);
+
+        w->len = 0;
+        cnk_json_string(w, NULL, text);
+        expect(wanted);
+    }
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("base_json_writer");
     TCase *t = tcase_create("base_json_writer");
@@ -124,6 +141,7 @@ int main(void) {
     tcase_add_test(t, a_full_writer_keeps_its_error_and_its_bounds);
     tcase_add_test(t, numbers_reach_their_limits);
     tcase_add_test(t, texts_and_foreign_names_are_escaped);
+    tcase_add_test(t, a_long_text_keeps_each_character);
     tcase_add_test(t, members_are_spliced_in_and_taken_back);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
