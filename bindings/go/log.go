@@ -9,6 +9,7 @@ import (
 	"iter"
 	"math"
 	"runtime"
+	"slices"
 	"unsafe"
 )
 
@@ -75,6 +76,7 @@ func (l *Log) append(ctx context.Context, source *C.chronik_log_source, records 
 
 // Read returns durable records from the offset on: whole batches up to maxBytes, but at least one. It also returns the
 // offset for the next Read. At the end it returns no records. With an error, it returns the records before it.
+// The records share their memory, so copy a value that you keep for long.
 func (l *Log) Read(ctx context.Context, offset int64, maxBytes int) (records []Record, next int64, err error) {
 	type result struct {
 		records []Record
@@ -89,10 +91,9 @@ func (l *Log) Read(ctx context.Context, offset int64, maxBytes int) (records []R
 		defer freeEvent(event)
 		got.next = int64(C.chronik_event_next_offset(event))
 		for r, more := readRecords(event), true; more; {
-			var record Record
-			if more, err = r.next(&record); more {
-				got.records = append(got.records, record)
-			}
+			var batch Batch
+			more, err = batch.fill(r)
+			got.records = slices.AppendSeq(slices.Grow(got.records, batch.Len()), batch.All())
 		}
 		return got, err
 	})
