@@ -47,7 +47,7 @@ STATEMENTS = {
         2000,
         'SELECT count(*) FROM {t} a WHERE cents > (SELECT avg(cents) FROM {t} b WHERE b.state = a.state)',
     ),
-    'range-join': (2000, 'SELECT count(*) FROM {t} a JOIN {t} b ON b.n BETWEEN a.n - 2 AND a.n + 2'),
+    'range-join': (1000, 'SELECT count(*) FROM {t} a JOIN {t} b ON b.n BETWEEN a.n - 2 AND a.n + 2'),
 }
 
 
