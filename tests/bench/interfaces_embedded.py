@@ -23,7 +23,7 @@ INPUTS = {
     'topic': (15000, {}),
     'queue': (3000, {'keys': 100}),
     'ordered': (3000, {'keys': 100}),
-    'schedule': (1000, {}),
+    'schedule': (4000, {}),
     'machine': (3000, {}),
 }
 
