@@ -6,6 +6,7 @@
 #include "node/client/call.h"
 #include "node/client/proxy.h"
 #include "node/client/queue_calls.h"
+#include "node/runtime/queue.h"
 #include "replication/meta/schedule_topic.h"
 
 typedef struct asking { /* in the call's arena */
@@ -129,6 +130,7 @@ static int send_question(chronik_node *node, const char *topic, const char *key,
 
     call->free = free_reader;
     call->waits = true;
+    call->borrows = cnk_queue_kind_of(queue) == CNK_QUEUE_WAITER;
     return cnk_call_send(call, run);
 }
 
@@ -184,6 +186,7 @@ int cnk_client_schedule_topic(chronik_node *node, const char *target, const char
 
     call->u.request.owner = (void *)(uintptr_t)own;
     call->free = free_reader;
+    call->borrows = cnk_queue_kind_of(queue) == CNK_QUEUE_WAITER;
     return cnk_call_send(call, name_topic);
 }
 

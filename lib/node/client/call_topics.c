@@ -8,6 +8,7 @@
 #include "node/client/description.h"
 #include "node/client/proxy.h"
 #include "node/client/queue_calls.h"
+#include "node/runtime/queue.h"
 #include "replication/meta/group_config.h"
 #include "replication/meta/retention_group.h"
 
@@ -473,6 +474,7 @@ int cnk_client_topic_describe_for(chronik_node *node, const cnk_context *user, u
     int rc = cnk_call_new(node, CHRONIK_EVENT_TOPIC, topic, -1, queue, opaque, &call);
     if (rc) return rc;
     call->u.describe.all = !topic;
+    call->borrows = topic && cnk_queue_kind_of(queue) == CNK_QUEUE_WAITER;
     call->cancel = describe_cancel;
     return cnk_client_description_send(call, user, patience_ms, describe_run);
 }
