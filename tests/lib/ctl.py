@@ -15,7 +15,7 @@ from . import BUILD, clean_env
 from .manual import examples
 from .waiting import NotYet
 
-RETRIABLE = re.compile(r'(?i)there is no topic|try again|no leader')
+RETRIABLE = re.compile(r'(?i)there is no topic|try again|no leader|groups may be missing')
 PATIENCE_S = 30 * float(os.environ.get('CNK_TEST_SLOWNESS', '1'))
 CTL = os.path.join(BUILD, 'bin/chronik-ctl')
 # So that each task can be done: whoever comes without a login may give rights.
