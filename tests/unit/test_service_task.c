@@ -133,6 +133,41 @@ START_TEST(test_a_refusal_reaches_each_part) {
 }
 END_TEST
 
+static cnk_txn_call txn_call;
+static void ask_txn(void) { cnk_service_txn(&task, &txn_call, on_step); }
+
+START_TEST(test_a_transaction_without_a_coordinator_has_its_error) {
+    begin(_i);
+    txn_call = (cnk_txn_call){.context = &nobody, .call.head.kind = CNK_TXN_LIST};
+    expect_step(ask_txn);
+    ck_assert_int_eq(task.error, CHRONIK_ENOTCOORDINATOR);
+    ck_assert(!task.refused);
+    cnk_broker_txn_end(&txn_call);
+    end();
+}
+END_TEST
+
+static cnk_group_list group_list;
+static cnk_arena list_arena;
+static void list_groups(void) { cnk_service_list_groups(&task, &nobody, &list_arena, &group_list, on_step); }
+
+START_TEST(test_a_list_of_groups_takes_one_step_with_and_without_memory) {
+    begin(_i);
+    cnk_arena_init(&list_arena, 64, 64);
+    expect_step(list_groups);
+    ck_assert_int_eq(task.error, CHRONIK_ENOMEM);
+    cnk_arena_free(&list_arena);
+
+    cnk_arena_init(&list_arena, 64, 0);
+    expect_step(list_groups);
+    ck_assert_int_eq(task.error, 0);
+    ck_assert_uint_eq(group_list.count, 0);
+    cnk_request_group_list_end(&group_list);
+    cnk_arena_free(&list_arena);
+    end();
+}
+END_TEST
+
 static cnk_ensure_topic ensure;
 static void ensure_topic(void) { cnk_service_ensure_topic(&task, &ensure, on_step); }
 
@@ -287,6 +322,8 @@ int main(void) {
     tcase_set_timeout(tc, 60);
     tcase_add_loop_test(tc, test_the_first_failed_part_gives_the_error, 0, 2);
     tcase_add_loop_test(tc, test_a_refusal_reaches_each_part, 0, 2);
+    tcase_add_loop_test(tc, test_a_transaction_without_a_coordinator_has_its_error, 0, 2);
+    tcase_add_loop_test(tc, test_a_list_of_groups_takes_one_step_with_and_without_memory, 0, 2);
     tcase_add_loop_test(tc, test_a_topic_is_created_once_and_not_by_a_validation, 0, 2);
     tcase_add_loop_test(tc, test_the_purpose_selects_the_rules, 0, 4);
     tcase_add_test(tc, test_a_refused_or_cancelled_creation_has_its_error);

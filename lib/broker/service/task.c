@@ -137,6 +137,19 @@ void cnk_service_read(cnk_service_task *t, cnk_service_scan *op, cnk_service_ste
 
 /* ---- the broker's operations ---------------------------------------------------------------------------------------- */
 
+static void on_groups(cnk_group_list *list) { cnk_service_task_end(list->arg, 0, NULL); }
+static void cancel_groups(cnk_service_task *t) { cnk_request_group_list_cancel(t->op); }
+
+void cnk_service_list_groups(cnk_service_task *t, const cnk_context *context, cnk_arena *arena, cnk_group_list *list,
+                             cnk_service_step *next) {
+    cnk_service_task_begin(t, cancel_groups, next);
+    t->op = list;
+    list->done = on_groups;
+    list->arg = t;
+    const int rc = cnk_request_group_list(t->shard, context, arena, list);
+    if (rc) cnk_service_task_end(t, rc, NULL);
+}
+
 /* Defines cnk_service_NAME, which runs cnk_broker_NAME on an operation of TYPE and takes its three kinds of return.
  * COUNT is the number of `op`'s parts. ERROR and TEXT are those of its part `i`. */
 #define OPERATION(NAME, TYPE, COUNT, ERROR, TEXT)                                                                      \
@@ -168,6 +181,7 @@ OPERATION(delete_records, delete_records, op->part_count, op->parts[i].error, NU
 OPERATION(describe, describe, op->part_count, op->parts[i].error, NULL)
 OPERATION(measure, measure, op->part_count, op->parts[i].error, NULL)
 OPERATION(group, group_call, 1, op->call.head.error, NULL)
+OPERATION(txn, txn_call, 1, op->call.head.error, NULL)
 OPERATION(create_topics, create_topics, op->topic_count, op->topics[i].error, op->topics[i].error_text)
 OPERATION(ensure_topic, ensure_topic, 1, op->topic.error, op->topic.error_text)
 OPERATION(create_partitions, create_partitions, op->topic_count, op->topics[i].error, op->topics[i].error_text)

@@ -16,10 +16,12 @@
 #include "broker/admin/op_ensure_topic.h"
 #include "broker/admin/op_quotas.h"
 #include "broker/admin/op_topics.h"
+#include "broker/request/group_list.h"
 #include "broker/request/op_groups.h"
 #include "broker/request/op_measure.h"
 #include "broker/request/op_partitions.h"
 #include "broker/request/op_produce.h"
+#include "broker/request/op_txns.h"
 #include "broker/service/bounds.h"
 #include "broker/service/scan.h"
 
@@ -85,8 +87,14 @@ void cnk_service_delete_records(cnk_service_task *task, cnk_delete_records *op, 
 void cnk_service_describe(cnk_service_task *task, cnk_describe *op, cnk_service_step *next);
 /* Measures partitions. */
 void cnk_service_measure(cnk_service_task *task, cnk_measure *op, cnk_service_step *next);
+/* Asks all coordinators for their groups; each call has its own error. Unless the task has ENOMEM, the caller calls
+ * cnk_request_group_list_end. */
+void cnk_service_list_groups(cnk_service_task *task, const cnk_context *context, cnk_arena *arena, cnk_group_list *list,
+                             cnk_service_step *next);
 /* Asks a group's coordinator. The caller calls cnk_broker_group_end, whatever the outcome. */
 void cnk_service_group(cnk_service_task *task, cnk_group_call *op, cnk_service_step *next);
+/* Asks a transaction's coordinator. The caller calls cnk_broker_txn_end, whatever the outcome. */
+void cnk_service_txn(cnk_service_task *task, cnk_txn_call *op, cnk_service_step *next);
 /* Creates topics. */
 void cnk_service_create_topics(cnk_service_task *task, cnk_create_topics *op, cnk_service_step *next);
 /* Creates a topic on first use. */

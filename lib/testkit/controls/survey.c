@@ -389,24 +389,13 @@ void cnk_testkit_survey_facts(testkit_survey *s, cnk_service_step *next) {
 
 /* ---- transactions --------------------------------------------------------------------------------------------------- */
 
-static void on_txn_call(cnk_txn_call *op) { cnk_service_task_end(op->arg, op->call.head.error, NULL); }
-
-static void cancel_txn_call(cnk_service_task *task) {
-    testkit_survey *s = cnk_api_call_of(task);
-    cnk_broker_txn_cancel(&s->txn);
-}
-
 void cnk_testkit_survey_ask_txn(testkit_survey *s, int32_t partition, const cnk_txn_request *request,
                                 cnk_service_step *next) {
     cnk_service_task *task = &s->control.call.task;
 
-    s->txn = (cnk_txn_call){
-        .context = context_of(s), .partition = partition, .done = on_txn_call, .arg = task, .call = *request};
+    s->txn = (cnk_txn_call){.context = context_of(s), .partition = partition, .call = *request};
     cnk_service_task_limit(task, TESTKIT_OPERATION_MS);
-    cnk_service_task_begin(task, cancel_txn_call, next);
-
-    const int rc = cnk_broker_txn(task->shard, &s->txn);
-    if (rc != CNK_PENDING) cnk_service_task_end(task, rc < 0 ? rc : s->txn.call.head.error, NULL);
+    cnk_service_txn(task, &s->txn, next);
 }
 
 static void list_txns(testkit_survey *s, int32_t partition);
