@@ -4,6 +4,7 @@
 #define CNK_CLIENT_CALL_H
 
 #include "broker/core/broker.h"
+#include "broker/service/task.h"
 #include "node/client/client.h"
 #include "node/runtime/queue.h"
 #include "node/runtime/runtime.h"
@@ -49,7 +50,7 @@ typedef struct client_call {
     bool early;                               /* it may run on a node that is not ready yet */
     bool borrows;                             /* its messages run on the caller's thread if the shard is idle */
     bool lends;                               /* its event has data of the shard's */
-    void (*cancel)(struct client_call *call); /* the operation under way; NULL: it ends soon by itself */
+    void (*cancel)(struct client_call *call); /* its task or operation; NULL: it ends soon by itself */
     void (*free)(struct client_call *call);   /* what `u` holds; NULL: nothing */
     void (*outcome)(struct client_call *call, int error); /* runs before the answer; NULL: nothing */
     int room;                                             /* CHRONIK_ROOM_…, of which it uses `bytes` */
@@ -89,82 +90,88 @@ typedef struct client_call {
     char topic_id[CNK_UUID_TEXT_SIZE];               /* for chronik_event_topic_id; "": none */
     uint32_t patience_ms;                            /* of each step of a description; 0: the default */
     union {
-        struct {
-            cnk_create_topics op;
-            cnk_create_topic topic;
-        } create;
-        struct {
-            cnk_delete_topics op;
-            cnk_delete_topic topic;
-        } delete_;
-        struct {
-            cnk_alter_configs configs;
-            cnk_alter_topic settings;
-            cnk_create_partitions partitions;
-            cnk_grow_topic growth;
-            int step;
-        } alter;
-        struct {
-            cnk_list_offsets op;
-            bool all; /* all topics are described */
-        } describe;
-        struct {
-            cnk_produce op;
-            cnk_produce_part part;
-            cnk_writer batch; /* the records, encoded; empty where the caller lends a batch */
-        } produce;
-        struct {
-            cnk_produce op;
-            cnk_ensure_topic create;
-            struct keyed_record *records;
-            size_t record_count;
-            cnk_writer *batches;     /* one for each part */
-            uint32_t turn;           /* for records without a key */
-            int32_t first_partition; /* of the first record */
-            uint64_t unique;         /* the idempotency key; 0: none */
-            bool created;
-            void (*appended)(struct client_call *call); /* may run when all batches are in the log, before their sync */
-        } keyed;
-        struct {
-            cnk_list_offsets op;
-            cnk_list_offsets_part part;
-            int64_t wanted;
-        } find;
-        struct {
-            cnk_list_offsets list; /* for offsets that are no numbers */
-            cnk_list_offsets_part list_part;
-            cnk_fetch op;
-            cnk_fetch_part part;
-            struct iovec rest; /* the part's slice, where earlier polls have delivered the start of an answer */
-            bool listing, begun;
-            int64_t wanted, limit;    /* the first offset that was asked for; none from there on */
-            cnk_log_batch_reader got; /* what the event has of it */
-        } fetch;
-        struct {
-            void *owner;
-            struct client_table *table; /* of ROWS */
-            const client_hit *hits;     /* those that the host has not read yet */
-            size_t hit_count;
-            size_t arena_bytes; /* that are charged already */
-            cnk_log_batch_reader reader;
-        } request;
-        cnk_alter_acls acls;
-        cnk_writer stats;
-        struct chronik_machine *machine;
-        struct {
-            cnk_group_call op;
-            cnk_group_list list;
-        } group;
+        /* A commit is the largest member. It overlaps the task, since each produce and fetch zeroes a whole call. */
         cnk_group_call commit;
-        struct {                       /* a producer's commit or abort */
-            cnk_group_request offsets; /* of its consumer */
-            cnk_coord_topic *read;     /* the topics from which the transaction has taken records, without offsets */
-            size_t read_count;
-            bool revoked;              /* the offsets lack records that the program has taken */
-            int send_error;            /* of a send that has not reached the shard */
-            int64_t position, next_id; /* next: of the producer, once the transaction has ended */
-            int16_t next_epoch;
-        } txn;
+        struct {
+            cnk_service_task task; /* see cnk_call_task_init */
+            cnk_service_step *first_step;
+            union {
+                struct {
+                    cnk_create_topics op;
+                    cnk_create_topic topic;
+                } create;
+                struct {
+                    cnk_delete_topics op;
+                    cnk_delete_topic topic;
+                } delete_;
+                struct {
+                    cnk_alter_configs configs;
+                    cnk_alter_topic settings;
+                    cnk_create_partitions partitions;
+                    cnk_grow_topic growth;
+                    int step;
+                } alter;
+                struct {
+                    cnk_list_offsets op;
+                    bool all; /* all topics are described */
+                } describe;
+                struct {
+                    cnk_produce op;
+                    cnk_produce_part part;
+                    cnk_writer batch; /* the records, encoded; empty where the caller lends a batch */
+                } produce;
+                struct {
+                    cnk_produce op;
+                    cnk_ensure_topic create;
+                    struct keyed_record *records;
+                    size_t record_count;
+                    cnk_writer *batches;     /* one for each part */
+                    uint32_t turn;           /* for records without a key */
+                    int32_t first_partition; /* of the first record */
+                    uint64_t unique;         /* the idempotency key; 0: none */
+                    bool created;
+                    /* may run when all batches are in the log, before their sync */
+                    void (*appended)(struct client_call *call);
+                } keyed;
+                struct {
+                    cnk_list_offsets op;
+                    cnk_list_offsets_part part;
+                    int64_t wanted;
+                } find;
+                struct {
+                    cnk_list_offsets list; /* for offsets that are no numbers */
+                    cnk_fetch op;
+                    cnk_fetch_part part;
+                    struct iovec rest; /* the part's slice, where earlier polls have delivered the start of an answer */
+                    bool begun;
+                    int64_t wanted, limit;    /* the first offset that was asked for; none from there on */
+                    cnk_log_batch_reader got; /* what the event has of it */
+                } fetch;
+                struct {
+                    void *owner;
+                    struct client_table *table; /* of ROWS */
+                    const client_hit *hits;     /* those that the host has not read yet */
+                    size_t hit_count;
+                    size_t arena_bytes; /* that are charged already */
+                    cnk_log_batch_reader reader;
+                } request;
+                cnk_alter_acls acls;
+                cnk_writer stats;
+                struct chronik_machine *machine;
+                cnk_group_list groups;
+                cnk_group_call *group;         /* in the arena */
+                struct {                       /* a producer's commit or abort */
+                    cnk_group_request offsets; /* of its consumer */
+                    /* the topics from which the transaction has taken records, without offsets */
+                    cnk_coord_topic *read;
+                    size_t read_count;
+                    bool revoked;              /* the offsets lack records that the program has taken */
+                    int send_error;            /* of a send that has not reached the shard */
+                    int64_t position, next_id; /* next: of the producer, once the transaction has ended */
+                    int16_t next_epoch;
+                } txn;
+            };
+        };
     } u;
     char topic[];
 } client_call;
@@ -173,6 +180,9 @@ typedef struct client_call {
 static inline client_call *cnk_call_of(const chronik_event *event) {
     return event->type >= CHRONIK_EVENT_TOPIC && !event->row ? CNK_CONTAINER(event, client_call, event) : NULL;
 }
+
+/* Returns the call that has this task. */
+static inline client_call *cnk_call_of_task(cnk_service_task *task) { return CNK_CONTAINER(task, client_call, u.task); }
 
 /* Returns what ties an event to its original in a shared directory's server, or NULL. */
 static inline struct cnk_event_copy *cnk_event_copy_of(const chronik_event *event) {
@@ -206,27 +216,21 @@ void cnk_call_free(client_call *call);
 void cnk_call_post(client_call *call, void (*run)(chronik_post *post));
 /* Sends the call to its shard. On failure the call is freed. */
 int cnk_call_send(client_call *call, void (*run)(chronik_post *post));
+/* Sends the call like cnk_call_send. Its shard begins it, and runs `first` as the first step of its task. */
+int cnk_call_start(client_call *call, cnk_service_step *first);
 /* Sends the call like cnk_call_send, but its event only brings this error. `why` is copied, and may be NULL. */
 int cnk_call_refuse(client_call *call, int error, const char *why);
 /* Registers the call with its shard; `run` begins with this. Returns false if the node is stopping, and has then
  * answered the call. This function and those below are for the shard's thread. */
 bool cnk_call_begin(client_call *call);
+/* Gives a begun call an inner task, and returns it. A stop sets `canceled`, and cancels the task's operation. */
+cnk_service_task *cnk_call_task_init(client_call *call);
 /* Answers the call, which belongs to the queue from here on. `text` explains the error, and may be NULL. */
 void cnk_call_answer(client_call *call, int error, const char *text);
 /* Pushes the call's event as it is, and settles its room. For a call that no shard has; any thread. */
 void cnk_call_deliver(client_call *call);
 /* Returns a copy with a NUL that lives as long as the call, or NULL if there is no memory. */
 const char *cnk_call_text(client_call *call, const char *text, size_t len);
-
-/* Handles the result of an operation's start: an error answers the call, and CNK_DONE calls `done`. */
-#define CNK_CALL_STARTED(call, rc, done, op)                                                                           \
-    do {                                                                                                               \
-        const int started = (rc);                                                                                      \
-        if (started == CNK_DONE)                                                                                       \
-            done(op);                                                                                                  \
-        else if (started < 0)                                                                                          \
-            cnk_call_answer(call, started, NULL);                                                                      \
-    } while (0)
 
 #define CNK_NO_OFFSET_FORMAT                                                                                           \
     "%lld is no offset. Use a number from 0, CHRONIK_OFFSET_START, CHRONIK_OFFSET_END or "                             \

@@ -131,28 +131,21 @@ static int prepare(client_call *call, const char *const *fields, bool present, c
 
 /* ---- the shard's thread --------------------------------------------------------------------------------------------- */
 
-static void altered(cnk_alter_acls *op) {
-    client_call *call = op->arg;
-    cnk_call_answer(call, op->error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : op->error,
-                    op->error == CHRONIK_EINVALIDREQUEST ? "there is no room for more ACLs; remove some" : NULL);
+static void altered(cnk_service_task *task) {
+    cnk_call_answer(cnk_call_of_task(task), task->error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : task->error,
+                    task->error == CHRONIK_EINVALIDREQUEST ? "there is no room for more ACLs; remove some" : NULL);
 }
 
-static void cancel(client_call *call) { cnk_broker_alter_acls_cancel(&call->u.acls); }
-
-static void run(chronik_post *post) {
-    client_call *call = CNK_CONTAINER(post, client_call, post);
+static void alter(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
     cnk_alter_acls *op = &call->u.acls;
-    if (!cnk_call_begin(call)) return;
     if (!call->rt->authorizer.enforced) {
         cnk_call_answer(call, CHRONIK_EUNSUPPORTED, "the node does not check ACLs; set authorizer.class.name");
         return;
     }
     op->context = &call->context;
     op->timeout_ms = CALL_TIMEOUT_MS;
-    op->done = altered;
-    op->arg = call;
-    call->cancel = cancel;
-    CNK_CALL_STARTED(call, cnk_broker_alter_acls(call->shard->broker, op), altered, op);
+    cnk_service_alter_acls(task, op, altered);
 }
 
 int chronik_acl_set(chronik_node *node, const char *const *acl, int present, chronik_queue *queue, void *opaque) {
@@ -163,7 +156,7 @@ int chronik_acl_set(chronik_node *node, const char *const *acl, int present, chr
     if (rc) return rc;
     call->shard = &call->rt->shards[0];
     rc = prepare(call, acl, present != 0, &why);
-    return rc ? cnk_call_refuse(call, rc, why.text) : cnk_call_send(call, run);
+    return rc ? cnk_call_refuse(call, rc, why.text) : cnk_call_start(call, alter);
 }
 
 int chronik_acl_set_sync(chronik_node *node, const char *const *acl, int present, chronik_error *err) {

@@ -13,8 +13,6 @@
 #include "platform/base/warnings.h"
 #include "storage/log/batch_reader.h"
 
-static void list_start(client_call *call);
-
 const char *cnk_client_read_why(const client_call *call, int error, const cnk_route *route,
                                 char ret_why[CNK_FORWARD_WHY_BYTES]) {
     if (cnk_shard_route_is_halted(call->shard->broker, route, error)) return CNK_HALTED_WHY;
@@ -114,8 +112,10 @@ static void fetch_done(cnk_fetch *op) {
     answer(call, p->error, &p->route);
 }
 
+static void fetch_cancel(client_call *call) { cnk_broker_fetch_cancel(&call->u.fetch.op); }
+
 static void fetch_start(client_call *call, int64_t offset) {
-    call->u.fetch.listing = false;
+    call->cancel = fetch_cancel;
     call->u.fetch.part.offset = call->u.fetch.wanted = offset;
     cnk_log_batch_reader_set(&call->u.fetch.got, NULL, 0, offset, call->u.fetch.limit); /* until there is an answer */
     int rc = cnk_broker_fetch(call->shard->broker, &call->u.fetch.op);
@@ -124,45 +124,30 @@ static void fetch_start(client_call *call, int64_t offset) {
         return;
     }
     call->u.fetch.begun = true;
-    if (rc == CNK_DONE)
-        fetch_done(&call->u.fetch.op);
-    else if (call->canceled)
-        cnk_broker_fetch_cancel(&call->u.fetch.op);
+    if (rc == CNK_DONE) fetch_done(&call->u.fetch.op);
 }
 
 /* The start, the end, or a time's offset is known now. Without a record of that time or later it is the end. */
-static void list_done(cnk_list_offsets *op) {
-    client_call *call = op->arg;
-    cnk_list_offsets_part *p = &call->u.fetch.list_part;
+static void list_done(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
+    cnk_list_offsets_part *p = call->u.fetch.list.parts;
     if (p->error || call->canceled) {
         answer(call, p->error ? p->error : CHRONIK_ESHUTDOWN, &p->route);
     } else if (p->offset < 0 && p->timestamp != CNK_OFFSET_LATEST) {
         p->timestamp = CNK_OFFSET_LATEST;
-        list_start(call);
+        cnk_service_list_offsets(task, &call->u.fetch.list, list_done);
     } else {
         fetch_start(call, p->offset);
     }
 }
 
-static void list_start(client_call *call) {
-    CNK_CALL_STARTED(call, cnk_broker_list_offsets(call->shard->broker, &call->u.fetch.list), list_done,
-                     &call->u.fetch.list);
+static void list_start(cnk_service_task *task) {
+    cnk_service_list_offsets(task, &cnk_call_of_task(task)->u.fetch.list, list_done);
 }
 
 static void fetch_run(chronik_post *post) {
     client_call *call = CNK_CONTAINER(post, client_call, post);
-    if (!cnk_call_begin(call)) return;
-    if (call->u.fetch.listing)
-        list_start(call);
-    else
-        fetch_start(call, call->u.fetch.part.offset);
-}
-
-static void fetch_cancel(client_call *call) {
-    if (call->u.fetch.listing)
-        cnk_broker_list_offsets_cancel(&call->u.fetch.list);
-    else if (call->u.fetch.begun)
-        cnk_broker_fetch_cancel(&call->u.fetch.op);
+    if (cnk_call_begin(call)) fetch_start(call, call->u.fetch.part.offset);
 }
 
 int chronik_fetch(chronik_node *node, const char *topic, int32_t partition, int64_t offset,
@@ -179,7 +164,6 @@ int chronik_fetch(chronik_node *node, const char *topic, int32_t partition, int6
     if (rc) return rc;
     call->waits = true;
     call->borrows = cnk_queue_kind_of(queue) == CNK_QUEUE_WAITER;
-    call->cancel = fetch_cancel;
     cnk_text name = {call->topic, strlen(call->topic)};
     call->event.release = cnk_call_give_back;
     call->event.fetched = &call->u.fetch.got;
@@ -198,28 +182,25 @@ int chronik_fetch(chronik_node *node, const char *topic, int32_t partition, int6
                                    .part_count = 1,
                                    .done = fetch_done,
                                    .arg = call};
-    if (listing) {
-        call->u.fetch.listing = true;
-        call->u.fetch.list_part = (cnk_list_offsets_part){
-            .route.topic = name, .route.partition = partition, .leader_epoch = -1, .timestamp = timestamp};
-        call->u.fetch.list = (cnk_list_offsets){.context = &call->context,
-                                                .read_committed = true,
-                                                .current = true,
-                                                .parts = &call->u.fetch.list_part,
-                                                .part_count = 1,
-                                                .done = list_done,
-                                                .arg = call};
+    if (!listing) return cnk_call_send(call, fetch_run);
+
+    cnk_list_offsets_part *part = cnk_arena_alloc(&call->arena, sizeof *part);
+    if (!part) {
+        cnk_call_free(call);
+        return CHRONIK_ENOMEM;
     }
-    return cnk_call_send(call, fetch_run);
+    *part = (cnk_list_offsets_part){
+        .route.topic = name, .route.partition = partition, .leader_epoch = -1, .timestamp = timestamp};
+    call->u.fetch.list = (cnk_list_offsets){
+        .context = &call->context, .read_committed = true, .current = true, .parts = part, .part_count = 1};
+    return cnk_call_start(call, list_start);
 }
 
 /* ---- which number an offset is ------------------------------------------------------------------------------------- */
 
-static void find_start(client_call *call);
-
 /* The bounds come first, and say whether there is such a partition; then a time is looked up. */
-static void find_done(cnk_list_offsets *op) {
-    client_call *call = op->arg;
+static void find_done(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
     cnk_list_offsets_part *p = &call->u.find.part;
     const int64_t wanted = call->u.find.wanted;
     if (p->error || call->canceled) {
@@ -234,7 +215,7 @@ static void find_done(cnk_list_offsets *op) {
                                                           : wanted;
         if (wanted < CHRONIK_OFFSET_START) {
             (void)cnk_client_offset_asked(wanted, &p->timestamp);
-            find_start(call);
+            cnk_service_list_offsets(task, &call->u.find.op, find_done);
             return;
         }
     } else {
@@ -247,16 +228,9 @@ static void find_done(cnk_list_offsets *op) {
     cnk_call_answer(call, 0, NULL);
 }
 
-static void find_start(client_call *call) {
-    CNK_CALL_STARTED(call, cnk_broker_list_offsets(call->shard->broker, &call->u.find.op), find_done, &call->u.find.op);
+static void find_start(cnk_service_task *task) {
+    cnk_service_list_offsets(task, &cnk_call_of_task(task)->u.find.op, find_done);
 }
-
-static void find_run(chronik_post *post) {
-    client_call *call = CNK_CONTAINER(post, client_call, post);
-    if (cnk_call_begin(call)) find_start(call);
-}
-
-static void find_cancel(client_call *call) { cnk_broker_list_offsets_cancel(&call->u.find.op); }
 
 int chronik_offset_find(chronik_node *node, const char *topic, int32_t partition, int64_t offset, chronik_queue *queue,
                         void *opaque) {
@@ -267,17 +241,12 @@ int chronik_offset_find(chronik_node *node, const char *topic, int32_t partition
     int rc = cnk_call_new(node, CHRONIK_EVENT_OFFSET, topic, partition, queue, opaque, &call);
     if (rc) return rc;
     call->borrows = cnk_queue_kind_of(queue) == CNK_QUEUE_WAITER;
-    call->cancel = find_cancel;
     call->u.find.wanted = offset;
     call->u.find.part = (cnk_list_offsets_part){.route.topic = {call->topic, strlen(call->topic)},
                                                 .route.partition = partition,
                                                 .leader_epoch = -1,
                                                 .timestamp = CNK_OFFSET_BOUNDS};
-    call->u.find.op = (cnk_list_offsets){.context = &call->context,
-                                         .current = true,
-                                         .parts = &call->u.find.part,
-                                         .part_count = 1,
-                                         .done = find_done,
-                                         .arg = call};
-    return cnk_call_send(call, find_run);
+    call->u.find.op =
+        (cnk_list_offsets){.context = &call->context, .current = true, .parts = &call->u.find.part, .part_count = 1};
+    return cnk_call_start(call, find_start);
 }

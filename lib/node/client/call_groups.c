@@ -14,8 +14,6 @@
 
 enum { VALUES_MAX = 6 + CNK_QUEUE_FIGURES }; /* of one group */
 
-static client_call *call_of(cnk_service_task *task) { return CNK_CONTAINER(task, cnk_group_details, task)->call; }
-
 static void finish(client_call *call, int error) {
     cnk_call_answer(call, call->canceled && (error || call->missing) ? CHRONIK_ESHUTDOWN : error, NULL);
 }
@@ -36,7 +34,7 @@ static int values_new(client_call *call, size_t count) {
     cnk_group_details *details = cnk_arena_alloc(&call->arena, sizeof *details + (count + 1) * sizeof *call->values);
     cnk_group_type *types = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *types);
     if (!details || !types) return CHRONIK_ENOMEM;
-    *details = (cnk_group_details){.types = types, .task = cnk_service_task_inner(call->shard->broker), .call = call};
+    *details = (cnk_group_details){.types = types};
     call->values = details->values;
     return 0;
 }
@@ -105,12 +103,12 @@ static int take_queue(client_call *call, cnk_lag_survey *lag) {
 }
 
 static void measured(cnk_service_task *task) {
-    client_call *call = call_of(task);
+    client_call *call = cnk_call_of_task(task);
     finish(call, task->error ? task->error : take_rows(call, cnk_client_group_details(call)->lag));
 }
 
 static void surveyed(cnk_service_task *task) {
-    client_call *call = call_of(task);
+    client_call *call = cnk_call_of_task(task);
     const cnk_group_details *details = cnk_client_group_details(call);
 
     if (task->error || call->canceled)
@@ -146,8 +144,9 @@ static int take_description(client_call *call, const cnk_group_request *from) {
     return rc ? rc : number_add(call, "target_epoch", from->ret_description.target_epoch);
 }
 
-static void described(cnk_group_call *op) {
-    client_call *call = op->arg;
+static void described(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
+    cnk_group_call *op = call->u.group;
     const cnk_group_request *from = &op->call;
     int rc = from->head.error;
     if (!rc) rc = call->canceled ? CHRONIK_ESHUTDOWN : take_description(call, from);
@@ -158,8 +157,8 @@ static void described(cnk_group_call *op) {
         return;
     }
 
-    cnk_group_details *details = cnk_client_group_details(call);
-    cnk_service_lag_add_group(&details->task, details->lag, cnk_text_of(call->topic), details->types[0], surveyed);
+    const cnk_group_details *details = cnk_client_group_details(call);
+    cnk_service_lag_add_group(task, details->lag, cnk_text_of(call->topic), details->types[0], surveyed);
 }
 
 static int take_groups(client_call *call, const cnk_group_call *op) {
@@ -178,8 +177,14 @@ static int take_groups(client_call *call, const cnk_group_call *op) {
     return rc;
 }
 
-static void all_listed(cnk_group_list *list) {
-    client_call *call = list->arg;
+static void all_listed(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
+    cnk_group_list *list = &call->u.groups;
+    if (task->error) {
+        finish(call, task->error);
+        return;
+    }
+
     size_t groups = 0;
     for (size_t i = 0; i < list->count; i++) groups += list->calls[i].call.ret_group_count;
     call->rows = cnk_arena_alloc(&call->arena, (list->count + 1) * sizeof *call->rows);
@@ -190,44 +195,35 @@ static void all_listed(cnk_group_list *list) {
 }
 
 static void list_all(client_call *call) {
-    call->u.group.list = (cnk_group_list){.done = all_listed, .arg = call};
     cnk_client_description_step(call);
-    const int rc = cnk_request_group_list(call->shard->broker, &call->context, &call->arena, &call->u.group.list);
-    if (rc) finish(call, rc);
+    cnk_service_list_groups(&call->u.task, &call->context, &call->arena, &call->u.groups, all_listed);
 }
 
 static void describe(client_call *call) {
-    cnk_group_call *op = &call->u.group.op;
-    *op = (cnk_group_call){.context = &call->context, .partition = -1, .done = described, .arg = call};
+    cnk_group_call *op = call->u.group = cnk_arena_alloc(&call->arena, sizeof *op);
+    if (!op) {
+        finish(call, CHRONIK_ENOMEM);
+        return;
+    }
+
+    *op = (cnk_group_call){.context = &call->context, .partition = -1};
     op->call.head.kind = CNK_GROUP_DESCRIBE;
     op->call.head.key = (cnk_text){call->topic, strlen(call->topic)};
     op->call.version = 7;
     op->call.generation = -1;
     cnk_client_description_step(call);
-    const int rc = cnk_broker_group(call->shard->broker, op);
-    if (rc < 0) op->call.head.error = rc;
-    if (rc != CNK_PENDING) op->done(op);
+    cnk_service_group(&call->u.task, op, described);
 }
 
-static void run(chronik_post *post) {
-    client_call *call = CNK_CONTAINER(post, client_call, post);
-    if (!cnk_call_begin(call)) return;
-    const bool none = cnk_broker_group_partitions(call->shard->broker) == 0; /* there has never been a group */
+static void run(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
+    const bool none = cnk_broker_group_partitions(task->shard) == 0; /* there has never been a group */
     if (none)
         finish(call, call->topic[0] ? CHRONIK_EGROUPNOTFOUND : 0);
     else if (call->topic[0])
         describe(call);
     else
         list_all(call);
-}
-
-static void cancel(client_call *call) {
-    if (!call->topic[0])
-        cnk_request_group_list_cancel(&call->u.group.list);
-    else if (call->values)
-        cnk_service_task_cancel(&cnk_client_group_details(call)->task);
-    else
-        cnk_broker_group_cancel(&call->u.group.op);
 }
 
 int chronik_group_describe(chronik_node *node, const char *group, chronik_queue *queue, void *opaque) {
@@ -240,7 +236,5 @@ int cnk_client_group_describe_for(chronik_node *node, const cnk_context *user, u
     if (group && !group[0]) return CHRONIK_EINVALIDGROUP;
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_GROUP, group, -1, queue, opaque, &call);
-    if (rc) return rc;
-    call->cancel = cancel;
-    return cnk_client_description_send(call, user, patience_ms, run);
+    return rc ? rc : cnk_client_description_send(call, user, patience_ms, run);
 }

@@ -9,8 +9,6 @@
 typedef struct cnk_group_details {
     cnk_group_type *types; /* of each group */
     cnk_lag_survey *lag;   /* of a single group, with a row for each of the event's; else NULL */
-    cnk_service_task task; /* runs that survey */
-    client_call *call;
     client_value values[]; /* the event's */
 } cnk_group_details;
 

@@ -102,17 +102,9 @@ static void keyed_free(client_call *call) {
     cnk_free(call->u.keyed.records);
 }
 
-static void keyed_cancel(client_call *call) {
-    if (call->u.keyed.create.request.admin)
-        cnk_broker_ensure_topic_cancel(&call->u.keyed.create);
-    else if (call->u.keyed.op.part_count > 0)
-        cnk_broker_produce_cancel(&call->u.keyed.op);
-}
-
 /* Frees the call on failure. */
 static int fill(client_call *call, const chronik_record *records, size_t record_count, client_call **ret_call) {
     call->free = keyed_free;
-    call->cancel = keyed_cancel;
     call->u.keyed.turn = atomic_fetch_add(&call->rt->client->keyless, 1);
     const int rc = take_records(call, records, record_count, cnk_wall_ms());
     if (rc)
@@ -245,14 +237,18 @@ static void taken(cnk_produce *op) {
     call->u.keyed.appended(call);
 }
 
+static void keyed_cancel(client_call *call) { cnk_broker_produce_cancel(&call->u.keyed.op); }
+
 static void produce(client_call *call, uint32_t partitions) {
     cnk_produce *op = &call->u.keyed.op;
     int rc = cnk_client_keyed_split(call, partitions);
+    call->cancel = keyed_cancel;
     if (call->u.keyed.appended) op->taken = taken;
     if (!rc) rc = cnk_broker_produce(call->shard->broker, op);
     if (rc == CNK_PENDING && call->u.keyed.appended && !op->data_needed) taken(op);
 
-    CNK_CALL_STARTED(call, rc, keyed_done, op);
+    if (rc == CNK_DONE) keyed_done(op);
+    if (rc < 0) cnk_call_answer(call, rc, NULL);
 }
 
 /* Another node sends no text, so a refusal by its disk counts too. */
@@ -391,8 +387,9 @@ bool cnk_client_keyed_refuse(client_call *call, const cnk_ensure_topic *op) {
     return true;
 }
 
-static void created(cnk_ensure_topic *op) {
-    client_call *call = op->arg;
+static void created(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
+    const cnk_ensure_topic *op = &call->u.keyed.create;
     /* A retry here could fall behind a later call, so the program repeats it. */
     if (op->topic.error == CHRONIK_ENOTCONTROLLER)
         cnk_call_answer(call, CHRONIK_ELEADERUNAVAILABLE,
@@ -410,12 +407,9 @@ static void created(cnk_ensure_topic *op) {
 static void create(client_call *call, bool validate_only) {
     cnk_ensure_topic *op = &call->u.keyed.create;
     call->u.keyed.created = true;
-    *op = (cnk_ensure_topic){.context = &call->context,
-                             .topic.name = cnk_text_of(call->topic),
-                             .validate_only = validate_only,
-                             .done = created,
-                             .arg = call};
-    CNK_CALL_STARTED(call, cnk_broker_ensure_topic(call->shard->broker, op), created, op);
+    *op = (cnk_ensure_topic){
+        .context = &call->context, .topic.name = cnk_text_of(call->topic), .validate_only = validate_only};
+    cnk_service_ensure_topic(cnk_call_task_init(call), op, created);
 }
 
 /* A unique job goes to partition 0, wherever the other jobs of its key are (J25). */

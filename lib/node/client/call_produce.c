@@ -28,8 +28,10 @@ static void produce_done(cnk_produce *op) {
 static void produce_run(chronik_post *post) {
     client_call *call = CNK_CONTAINER(post, client_call, post);
     if (!cnk_call_begin(call)) return;
-    CNK_CALL_STARTED(call, cnk_broker_produce(call->shard->broker, &call->u.produce.op), produce_done,
-                     &call->u.produce.op);
+
+    const int rc = cnk_broker_produce(call->shard->broker, &call->u.produce.op);
+    if (rc == CNK_DONE) produce_done(&call->u.produce.op);
+    if (rc < 0) cnk_call_answer(call, rc, NULL);
 }
 
 static void produce_cancel(client_call *call) { cnk_broker_produce_cancel(&call->u.produce.op); }

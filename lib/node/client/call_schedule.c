@@ -11,13 +11,11 @@
 
 typedef struct asking { /* in the call's arena */
     client_call *call;
-    cnk_service_task task;
-    cnk_service_step *begin;
     cnk_schedule_key key;
     cnk_schedule_page page;
 } asking;
 
-static asking *asking_of(cnk_service_task *task) { return CNK_CONTAINER(task, asking, task); }
+static asking *asking_of(cnk_service_task *task) { return cnk_call_of_task(task)->u.request.owner; }
 
 static bool is_restorable(const client_call *call) {
     const cnk_meta_image *image = call->shard->broker->image;
@@ -88,19 +86,7 @@ static void list(cnk_service_task *task) {
     if (rc != CNK_PENDING) answer(a, rc == CNK_DONE ? give_hits(a) : rc == CHRONIK_EUNKNOWNTOPIC ? 0 : rc);
 }
 
-static void cancel(client_call *call) { cnk_service_task_cancel(&((asking *)call->u.request.owner)->task); }
-
 static void free_reader(client_call *call) { cnk_log_batch_reader_free(&call->u.request.reader); }
-
-static void run(chronik_post *post) {
-    client_call *call = CNK_CONTAINER(post, client_call, post);
-    asking *a = call->u.request.owner;
-    if (!cnk_call_begin(call)) return;
-
-    a->task = cnk_service_task_inner(call->shard->broker);
-    call->cancel = cancel;
-    a->begin(&a->task);
-}
 
 /* `asked` has the kind, the limit and the cursor. */
 static int send_question(chronik_node *node, const char *topic, const char *key, const cnk_schedule_call *asked,
@@ -117,12 +103,8 @@ static int send_question(chronik_node *node, const char *topic, const char *key,
         return CHRONIK_ENOMEM;
     }
 
-    *a = (asking){.call = call,
-                  .begin = asked->kind == CNK_SCHEDULE_WITHDRAW ? withdraw
-                           : asked->limit > 0                   ? list
-                                                                : count,
-                  .key = {cnk_text_of(own_key)},
-                  .page = {.op = *asked, .arena = &call->arena, .has_values = true}};
+    *a = (asking){
+        .call = call, .key = {cnk_text_of(own_key)}, .page = {.op = *asked, .arena = &call->arena, .has_values = true}};
     a->page.op.context = &call->context;
     a->page.op.route.topic = cnk_text_of(call->topic);
     a->page.op.keys = &a->key;
@@ -131,7 +113,7 @@ static int send_question(chronik_node *node, const char *topic, const char *key,
     call->free = free_reader;
     call->waits = true;
     call->borrows = cnk_queue_kind_of(queue) == CNK_QUEUE_WAITER;
-    return cnk_call_send(call, run);
+    return cnk_call_start(call, asked->kind == CNK_SCHEDULE_WITHDRAW ? withdraw : asked->limit > 0 ? list : count);
 }
 
 int cnk_client_schedule_count(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque) {

@@ -8,12 +8,6 @@
 #include "replication/meta/group_config.h"
 #include "replication/meta/group_settings.h"
 
-typedef struct keys_call {
-    cnk_service_task task;
-    client_call *call;
-    cnk_queue_survey survey;
-} keys_call;
-
 static void fail_at(client_call *call, const cnk_queue_row *row) {
     char text[sizeof call->error.text];
     snprintf(text, sizeof text, "the key may still be stopped in partition %d: %s", (int)row->partition,
@@ -22,9 +16,8 @@ static void fail_at(client_call *call, const cnk_queue_row *row) {
 }
 
 static void surveyed(cnk_service_task *task) {
-    keys_call *keys = CNK_CONTAINER(task, keys_call, task);
-    const cnk_queue_survey *survey = &keys->survey;
-    client_call *call = keys->call;
+    client_call *call = cnk_call_of_task(task);
+    const cnk_queue_survey *survey = call->u.request.owner;
     const cnk_queue_row *failed = NULL;
 
     call->event.a = 0;
@@ -46,25 +39,18 @@ static void surveyed(cnk_service_task *task) {
         cnk_call_answer(call, survey->error == CHRONIK_EGROUPNOTFOUND ? 0 : survey->error, NULL);
 }
 
-static void cancel(client_call *call) { cnk_service_task_cancel(&((keys_call *)call->u.request.owner)->task); }
+static void run(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
+    cnk_queue_survey *survey = call->u.request.owner;
 
-static void run(chronik_post *post) {
-    client_call *call = CNK_CONTAINER(post, client_call, post);
-    keys_call *keys = call->u.request.owner;
-    if (!cnk_call_begin(call)) return;
-
-    keys->task = cnk_service_task_inner(call->shard->broker);
-    keys->call = call;
-    call->cancel = cancel;
-
-    if (!cnk_meta_group_settings(cnk_shard_image(keys->task.shard), keys->survey.group).ordered)
+    if (!cnk_meta_group_settings(cnk_shard_image(task->shard), survey->group).ordered)
         cnk_call_answer(call, CHRONIK_EINVAL,
                         "only a queue with " CNK_GROUP_ORDER "=key stops keys. This one has dead letters instead, "
                         "which 'chronik-ctl group retry' sends again");
-    else if (cnk_broker_group_partitions(keys->task.shard) == 0) /* there has never been a group */
-        surveyed(&keys->task);
+    else if (cnk_broker_group_partitions(task->shard) == 0) /* there has never been a group */
+        surveyed(task);
     else
-        cnk_service_queue_survey(&keys->task, &keys->survey, surveyed);
+        cnk_service_queue_survey(task, survey, surveyed);
 }
 
 int cnk_client_queue_keys(chronik_node *node, const char *name, const void *key, size_t key_len, bool skips,
@@ -76,20 +62,20 @@ int cnk_client_queue_keys(chronik_node *node, const char *name, const void *key,
     const int rc = cnk_call_new(node, CHRONIK_EVENT_DONE, name, -1, queue, opaque, &call);
     if (rc) return rc;
 
-    keys_call *keys = call->u.request.owner = cnk_arena_alloc(&call->arena, sizeof *keys);
+    cnk_queue_survey *survey = call->u.request.owner = cnk_arena_alloc(&call->arena, sizeof *survey);
     const cnk_text own_key = {key ? cnk_call_text(call, key, key_len) : NULL, key ? key_len : 0};
-    if (!keys || (key && !own_key.p)) {
+    if (!survey || (key && !own_key.p)) {
         cnk_call_free(call);
         return CHRONIK_ENOMEM;
     }
 
-    keys->survey = (cnk_queue_survey){.context = &call->context,
-                                      .patience_ms = CALL_TIMEOUT_MS,
-                                      .arena = &call->arena,
-                                      .group = cnk_text_of(call->topic),
-                                      .keys = {.action = skips ? CNK_KEYS_SKIP : CNK_KEYS_RETRY, .key = own_key},
-                                      .keys_topic = cnk_text_of(call->topic),
-                                      .keys_partition = -1};
+    *survey = (cnk_queue_survey){.context = &call->context,
+                                 .patience_ms = CALL_TIMEOUT_MS,
+                                 .arena = &call->arena,
+                                 .group = cnk_text_of(call->topic),
+                                 .keys = {.action = skips ? CNK_KEYS_SKIP : CNK_KEYS_RETRY, .key = own_key},
+                                 .keys_topic = cnk_text_of(call->topic),
+                                 .keys_partition = -1};
     call->waits = true;
-    return cnk_call_send(call, run);
+    return cnk_call_start(call, run);
 }

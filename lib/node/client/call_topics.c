@@ -67,21 +67,15 @@ static const cnk_context *context_with_rights(client_call *call, const cnk_conte
 
 /* ---- making ------------------------------------------------------------------------------------------------------- */
 
-static void create_done(cnk_create_topics *op) {
-    client_call *call = op->arg;
-    const cnk_create_topic *t = &call->u.create.topic;
-    call->event.a = t->partitions_made;
-    cnk_call_answer(call, t->error, t->error_text);
+static void create_done(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
+    if (!task->refused) call->event.a = call->u.create.topic.partitions_made;
+    cnk_call_answer(call, task->error, task->text);
 }
 
-static void create_run(chronik_post *post) {
-    client_call *call = CNK_CONTAINER(post, client_call, post);
-    if (!cnk_call_begin(call)) return;
-    CNK_CALL_STARTED(call, cnk_broker_create_topics(call->shard->broker, &call->u.create.op), create_done,
-                     &call->u.create.op);
+static void create_run(cnk_service_task *task) {
+    cnk_service_create_topics(task, &cnk_call_of_task(task)->u.create.op, create_done);
 }
-
-static void create_cancel(client_call *call) { cnk_broker_create_topics_cancel(&call->u.create.op); }
 
 /* NULL: the defaults stay. */
 static bool take_options(const chronik_topic_options *given, chronik_topic_options *to) {
@@ -108,15 +102,9 @@ static int create(chronik_node *node, const cnk_context *user, const char *topic
         return rc;
     }
     t->settings = settings;
-    call->u.create.op = (cnk_create_topics){.context = context,
-                                            .timeout_ms = o.timeout_ms,
-                                            .index = index,
-                                            .topics = t,
-                                            .topic_count = 1,
-                                            .done = create_done,
-                                            .arg = call};
-    call->cancel = create_cancel;
-    return cnk_call_send(call, create_run);
+    call->u.create.op = (cnk_create_topics){
+        .context = context, .timeout_ms = o.timeout_ms, .index = index, .topics = t, .topic_count = 1};
+    return cnk_call_start(call, create_run);
 }
 
 int chronik_topic_create(chronik_node *node, const char *topic, const chronik_topic_options *given,
@@ -137,15 +125,11 @@ int cnk_client_topic_create_as_index(chronik_node *node, const cnk_context *user
 
 /* ---- the options of a queue's group -------------------------------------------------------------------------------- */
 
-static void group_done(cnk_alter_configs *op) { cnk_call_answer(op->arg, op->topics->error, op->topics->error_text); }
+static void group_done(cnk_service_task *task) { cnk_call_answer(cnk_call_of_task(task), task->error, task->text); }
 
-static void group_run(chronik_post *post) {
-    client_call *call = CNK_CONTAINER(post, client_call, post);
-    cnk_alter_configs *op = &call->u.alter.configs;
-    if (cnk_call_begin(call)) CNK_CALL_STARTED(call, cnk_broker_alter_configs(call->shard->broker, op), group_done, op);
+static void group_run(cnk_service_task *task) {
+    cnk_service_alter_configs(task, &cnk_call_of_task(task)->u.alter.configs, group_done);
 }
-
-static void group_cancel(client_call *call) { cnk_broker_alter_configs_cancel(&call->u.alter.configs); }
 
 static int alter_group(chronik_node *node, const char *group, const char *const *given, uint8_t change,
                        chronik_queue *queue, void *opaque) {
@@ -169,14 +153,9 @@ static int alter_group(chronik_node *node, const char *group, const char *const 
                                                .settings = settings,
                                                .changes = changes,
                                                .setting_count = count};
-    call->u.alter.configs = (cnk_alter_configs){.context = &call->context,
-                                                .timeout_ms = CALL_TIMEOUT_MS,
-                                                .topics = &call->u.alter.settings,
-                                                .topic_count = 1,
-                                                .done = group_done,
-                                                .arg = call};
-    call->cancel = group_cancel;
-    return cnk_call_send(call, group_run);
+    call->u.alter.configs = (cnk_alter_configs){
+        .context = &call->context, .timeout_ms = CALL_TIMEOUT_MS, .topics = &call->u.alter.settings, .topic_count = 1};
+    return cnk_call_start(call, group_run);
 }
 
 int cnk_client_group_defaults(chronik_node *node, const char *group, const char *const *given, chronik_queue *queue,
@@ -193,20 +172,15 @@ int cnk_client_group_set(chronik_node *node, const char *group, const char *cons
 
 /* ---- deleting ----------------------------------------------------------------------------------------------------- */
 
-static void delete_done(cnk_delete_topics *op) {
-    client_call *call = op->arg;
-    call->event.a = call->u.delete_.topic.restorable_until_ms;
-    cnk_call_answer(call, call->u.delete_.topic.error, call->u.delete_.topic.error_text);
+static void delete_done(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
+    if (!task->refused) call->event.a = call->u.delete_.topic.restorable_until_ms;
+    cnk_call_answer(call, task->error, task->text);
 }
 
-static void delete_run(chronik_post *post) {
-    client_call *call = CNK_CONTAINER(post, client_call, post);
-    if (!cnk_call_begin(call)) return;
-    CNK_CALL_STARTED(call, cnk_broker_delete_topics(call->shard->broker, &call->u.delete_.op), delete_done,
-                     &call->u.delete_.op);
+static void delete_run(cnk_service_task *task) {
+    cnk_service_delete_topics(task, &cnk_call_of_task(task)->u.delete_.op, delete_done);
 }
-
-static void delete_cancel(client_call *call) { cnk_broker_delete_topics_cancel(&call->u.delete_.op); }
 
 int chronik_topic_delete(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque) {
     CNK_PROXY_CALL(node, TOPIC_DELETE, {topic});
@@ -231,37 +205,14 @@ int cnk_client_topic_delete_for(chronik_node *node, const cnk_context *user, con
                                              .timeout_ms = CALL_TIMEOUT_MS,
                                              .topics = &call->u.delete_.topic,
                                              .topic_count = 1,
-                                             .purge = purge,
-                                             .done = delete_done,
-                                             .arg = call};
-    call->cancel = delete_cancel;
-    return cnk_call_send(call, delete_run);
+                                             .purge = purge};
+    return cnk_call_start(call, delete_run);
 }
 
 /* ---- altering ------------------------------------------------------------------------------------------------------
  * Where settings and partitions are asked for, both are checked before one of them is changed. */
 
 enum { CHECK_SETTINGS, CHECK_PARTITIONS, CHANGE_SETTINGS, CHANGE_PARTITIONS, CHANGED };
-
-static void alter_next(client_call *call);
-
-static void settings_done(cnk_alter_configs *op) {
-    client_call *call = op->arg;
-    const cnk_alter_topic *t = &call->u.alter.settings;
-    if (t->error)
-        cnk_call_answer(call, t->error, t->error_text);
-    else
-        alter_next(call);
-}
-
-static void partitions_done(cnk_create_partitions *op) {
-    client_call *call = op->arg;
-    const cnk_grow_topic *t = &call->u.alter.growth;
-    if (t->error)
-        cnk_call_answer(call, t->error, t->error_text);
-    else
-        alter_next(call);
-}
 
 static void alter_over(client_call *call) {
     const cnk_view view = cnk_shard_view_of(call->shard->broker, &call->context);
@@ -270,30 +221,32 @@ static void alter_over(client_call *call) {
     cnk_call_answer(call, topic ? 0 : CHRONIK_EUNKNOWNTOPIC, NULL);
 }
 
-static void alter_next(client_call *call) {
+static void alter_next(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
     const bool settings = call->u.alter.settings.setting_count > 0, partitions = call->u.alter.growth.count >= 0;
     int step = call->u.alter.step;
     if (!(settings && partitions) && step < CHANGE_SETTINGS) step = CHANGE_SETTINGS;
     if (!settings && step == CHANGE_SETTINGS) step++;
     if (!partitions && step == CHANGE_PARTITIONS) step++;
     call->u.alter.step = step + 1;
-    if (step == CHANGED) {
+    if (task->error) {
+        cnk_call_answer(call, task->error, task->text);
+    } else if (step == CHANGED) {
         alter_over(call);
     } else if (step == CHECK_SETTINGS || step == CHANGE_SETTINGS) {
         cnk_alter_configs *op = &call->u.alter.configs;
         op->validate_only = step == CHECK_SETTINGS;
-        CNK_CALL_STARTED(call, cnk_broker_alter_configs(call->shard->broker, op), settings_done, op);
+        cnk_service_alter_configs(task, op, alter_next);
     } else {
         cnk_create_partitions *op = &call->u.alter.partitions;
         op->validate_only = step == CHECK_PARTITIONS;
         op->lenient = settings && !op->validate_only; /* the check has passed the quota, and the options have changed */
-        CNK_CALL_STARTED(call, cnk_broker_create_partitions(call->shard->broker, op), partitions_done, op);
+        cnk_service_create_partitions(task, op, alter_next);
     }
 }
 
-static void alter_run(chronik_post *post) {
-    client_call *call = CNK_CONTAINER(post, client_call, post);
-    if (!cnk_call_begin(call)) return;
+static void alter_run(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
     const cnk_view view = cnk_shard_view_of(call->shard->broker, &call->context);
     const cnk_meta_topic *topic = cnk_shard_view_topic(&view, call->u.alter.settings.name, NULL);
     if (!topic) {
@@ -301,12 +254,7 @@ static void alter_run(chronik_post *post) {
         return;
     }
     if (call->u.alter.growth.count == topic->partition_count) call->u.alter.growth.count = -1;
-    alter_next(call);
-}
-
-static void alter_cancel(client_call *call) {
-    cnk_broker_alter_configs_cancel(&call->u.alter.configs);
-    cnk_broker_create_partitions_cancel(&call->u.alter.partitions);
+    alter_next(task);
 }
 
 int chronik_topic_alter(chronik_node *node, const char *topic, const chronik_topic_options *given, chronik_queue *queue,
@@ -341,21 +289,12 @@ int cnk_client_topic_alter_for(chronik_node *node, const cnk_context *user, cons
     call->u.alter.settings =
         (cnk_alter_topic){.name = name, .settings = settings, .changes = changes, .setting_count = count};
     if (id) call->u.alter.settings.view_id = *id;
-    call->u.alter.configs = (cnk_alter_configs){.context = context,
-                                                .timeout_ms = o.timeout_ms,
-                                                .topics = &call->u.alter.settings,
-                                                .topic_count = 1,
-                                                .done = settings_done,
-                                                .arg = call};
+    call->u.alter.configs = (cnk_alter_configs){
+        .context = context, .timeout_ms = o.timeout_ms, .topics = &call->u.alter.settings, .topic_count = 1};
     call->u.alter.growth = (cnk_grow_topic){.name = name, .id = call->u.alter.settings.view_id, .count = o.partitions};
-    call->u.alter.partitions = (cnk_create_partitions){.context = &call->context,
-                                                       .timeout_ms = o.timeout_ms,
-                                                       .topics = &call->u.alter.growth,
-                                                       .topic_count = 1,
-                                                       .done = partitions_done,
-                                                       .arg = call};
-    call->cancel = alter_cancel;
-    return cnk_call_send(call, alter_run);
+    call->u.alter.partitions = (cnk_create_partitions){
+        .context = &call->context, .timeout_ms = o.timeout_ms, .topics = &call->u.alter.growth, .topic_count = 1};
+    return cnk_call_start(call, alter_run);
 }
 
 /* ---- describing ---------------------------------------------------------------------------------------------------- */
@@ -405,8 +344,14 @@ static int describe_settings(client_call *call) {
     return rc || !group ? rc : note_group_options(call, group);
 }
 
-static void describe_done(cnk_list_offsets *op) {
-    client_call *call = op->arg;
+static void describe_done(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
+    const cnk_list_offsets *op = &call->u.describe.op;
+    if (task->refused) {
+        cnk_call_answer(call, task->error, NULL);
+        return;
+    }
+
     int rc = 0;
     for (size_t i = 0; i < op->part_count; i++) {
         const cnk_list_offsets_part *from = &op->parts[i];
@@ -432,7 +377,7 @@ static int ask_of(client_call *call, const cnk_meta_topic *topic, cnk_list_offse
     return 0;
 }
 
-static int describe_begin(client_call *call) {
+static int describe_prepare(client_call *call) {
     const cnk_view view = cnk_shard_view_of(call->shard->broker, &call->context);
     const cnk_meta_topic *topic = NULL;
     size_t count = 0;
@@ -449,19 +394,19 @@ static int describe_begin(client_call *call) {
     if (!call->u.describe.all && !rc) rc = ask_of(call, topic, &at);
     for (size_t it = 0; call->u.describe.all && !rc && (topic = cnk_shard_view_next(&view, &it));)
         if (!topic->internal) rc = ask_of(call, topic, &at);
-    call->u.describe.op = (cnk_list_offsets){
-        .context = &call->context, .parts = parts, .part_count = count, .done = describe_done, .arg = call};
-    return rc ? rc : cnk_broker_list_offsets(call->shard->broker, &call->u.describe.op);
+    call->u.describe.op = (cnk_list_offsets){.context = &call->context, .parts = parts, .part_count = count};
+    return rc;
 }
 
-static void describe_run(chronik_post *post) {
-    client_call *call = CNK_CONTAINER(post, client_call, post);
-    if (!cnk_call_begin(call)) return;
+static void describe_run(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
     cnk_client_description_step(call);
-    CNK_CALL_STARTED(call, describe_begin(call), describe_done, &call->u.describe.op);
+    const int rc = describe_prepare(call);
+    if (rc)
+        cnk_call_answer(call, rc, NULL);
+    else
+        cnk_service_list_offsets(task, &call->u.describe.op, describe_done);
 }
-
-static void describe_cancel(client_call *call) { cnk_broker_list_offsets_cancel(&call->u.describe.op); }
 
 int chronik_topic_describe(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque) {
     CNK_PROXY_CALL(node, TOPIC_DESCRIBE, {topic});
@@ -475,6 +420,5 @@ int cnk_client_topic_describe_for(chronik_node *node, const cnk_context *user, u
     if (rc) return rc;
     call->u.describe.all = !topic;
     call->borrows = topic && cnk_queue_kind_of(queue) == CNK_QUEUE_WAITER;
-    call->cancel = describe_cancel;
     return cnk_client_description_send(call, user, patience_ms, describe_run);
 }

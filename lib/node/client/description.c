@@ -4,14 +4,14 @@
 #include <string.h>
 
 int cnk_client_description_send(client_call *call, const cnk_context *user, uint32_t patience_ms,
-                                void (*run)(chronik_post *post)) {
+                                cnk_service_step *first) {
     const int rc = cnk_call_for_user(call, user);
     if (rc) {
         cnk_call_free(call);
         return rc;
     }
     call->patience_ms = patience_ms;
-    return cnk_call_send(call, run);
+    return cnk_call_start(call, first);
 }
 
 void cnk_client_description_step(client_call *call) {

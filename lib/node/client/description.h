@@ -9,10 +9,10 @@ static inline bool cnk_client_is_missing(int error) {
     return error != 0 && error != CHRONIK_EUNKNOWNTOPIC && error != CHRONIK_EUNKNOWNTOPICID;
 }
 
-/* Sends the call like cnk_call_send, for `user` (see cnk_call_for_user). Each step waits patience_ms for other nodes;
+/* Sends the call like cnk_call_start, for `user` (see cnk_call_for_user). Each step waits patience_ms for other nodes;
  * 0: 30 s. */
 int cnk_client_description_send(client_call *call, const cnk_context *user, uint32_t patience_ms,
-                                void (*run)(chronik_post *post));
+                                cnk_service_step *first);
 /* Sets the deadline of the next step, so call it before each operation. The shard's thread, as for the next
  * function. */
 void cnk_client_description_step(client_call *call);
