@@ -31,6 +31,8 @@ typedef struct topic_row {
 } topic_row;
 
 typedef struct topics_state {
+    cnk_service_task task;
+    page_ask *ask;
     topic_row *rows;
     size_t count, total;
     int64_t now_ms;
@@ -92,9 +94,11 @@ static void put_answer(page_ask *ask) {
     cnk_console_finish(ask);
 }
 
-static void sized(cnk_describe *op) {
-    cnk_broker_describe_end(op);
-    put_answer(op->arg);
+static void sized(cnk_service_task *task) {
+    topics_state *s = CNK_CONTAINER(task, topics_state, task);
+    cnk_broker_describe_end(&s->sizes);
+    if (task->refused) s->sizes.parts = NULL;
+    put_answer(s->ask);
 }
 
 static void ask_sizes(page_ask *ask) {
@@ -102,7 +106,7 @@ static void ask_sizes(page_ask *ask) {
     cnk_describe *op = &s->sizes;
     size_t count = 1;
     for (size_t t = 0; t < s->count && t < ask->size; t++) count += (size_t)s->rows[t].partitions;
-    *op = (cnk_describe){.context = cnk_console_step(ask), .done = sized, .arg = ask};
+    *op = (cnk_describe){.context = cnk_console_step(ask)};
     op->parts = cnk_arena_alloc(&ask->arena, count * sizeof *op->parts);
     for (size_t t = 0; op->parts && t < s->count && t < ask->size; t++) {
         topic_row *row = &s->rows[t];
@@ -111,9 +115,7 @@ static void ask_sizes(page_ask *ask) {
             op->parts[op->part_count++] =
                 (cnk_describe_part){.route = {.topic = {row->name, row->len}, .partition = i}};
     }
-    const int rc = cnk_broker_describe(cnk_console_shard(ask), op);
-    if (rc < 0) *op = (cnk_describe){.arg = ask};
-    if (rc != CNK_PENDING) sized(op);
+    cnk_service_describe(&s->task, op, sized);
 }
 
 static void record(page_ask *ask) {
@@ -124,14 +126,14 @@ static void record(page_ask *ask) {
     ask->done(ask);
 }
 
-static void answered(cnk_list_offsets *op) {
-    page_ask *ask = op->arg;
-    topics_state *s = ask->state;
+static void answered(cnk_service_task *task) {
+    topics_state *s = CNK_CONTAINER(task, topics_state, task);
+    page_ask *ask = s->ask;
     s->now_ms = cnk_wall_ms();
     for (size_t t = 0; t < s->count; t++) {
         topic_row *row = &s->rows[t];
         for (int32_t i = 0; i < row->partitions; i++) {
-            const cnk_list_offsets_part *p = &op->parts[row->first + (size_t)i];
+            const cnk_list_offsets_part *p = &ask->offsets.parts[row->first + (size_t)i];
             row->missing += cnk_console_gap(ask, row->name, i, p->error, p->route.leader.id);
             if (p->error) continue;
             row->start += p->start;
@@ -182,15 +184,15 @@ void cnk_console_topics(page_ask *ask) {
         ask->done(ask);
         return;
     }
-    *s = (topics_state){.rows = rows};
-    ask->offsets = (cnk_list_offsets){.context = cnk_console_step(ask), .parts = parts, .done = answered, .arg = ask};
+    *s = (topics_state){.task = cnk_service_task_inner(cnk_console_shard(ask)), .ask = ask, .rows = rows};
+    ask->offsets = (cnk_list_offsets){.context = cnk_console_step(ask), .parts = parts};
     for (size_t it = 0; (topic = cnk_shard_view_next(&view, &it));) {
         s->total += !topic->internal && topic->name[0] != '_';
         const size_t wanted = ask->offsets.part_count + (size_t)topic->partition_count;
         if (is_wanted(ask, topic) && wanted <= partitions && !take(ask, s, topic, parts)) break;
     }
-    const int rc = ask->size == 0 ? CNK_DONE : cnk_broker_list_offsets(cnk_console_shard(ask), &ask->offsets);
-    if (rc == CNK_PENDING) return;
-    for (size_t i = 0; rc < 0 && i < ask->offsets.part_count; i++) parts[i].error = rc;
-    answered(&ask->offsets);
+    if (ask->size == 0)
+        answered(&s->task);
+    else
+        cnk_service_list_offsets(&s->task, &ask->offsets, answered);
 }
