@@ -8,35 +8,31 @@
 #include "node/wiring/settle.h"
 
 #include "broker/coord/txn_local.h"
-#include "broker/core/broker.h"
+#include "broker/service/task.h"
 #include "node/runtime/state.h"
 #include "node/wiring/node.h"
 #include "platform/base/mem.h"
 #include "storage/tier/backlog.h"
 
 enum { AGAIN_MS = 2, PATIENCE_MS = 10000 };
-#define NS_OF_MS UINT64_C(1000000)
+#define NS_OF_MS INT64_C(1000000)
 
 typedef struct node_settling {
     chronik_node *node;
     void (*done)(chronik_node *node);
-    chronik_timer *timer;
+    cnk_service_task task;
     uint64_t until_ns;
     cnk_context context;
     cnk_txn_call op;
     cnk_group_call group_op;
     int32_t partition;
     int32_t groups_left; /* the coordinators of groups that may still be loading */
-    bool asking, asks_group, has_backlog;
+    bool has_backlog;
 } node_settling;
 
-static void go_on(void *arg);
+static void go_on(cnk_service_task *task);
 
-static void release(chronik_node *node) {
-    node->loops[0]->ops->timer_free(node->loops[0]->self, node->settling->timer);
-    cnk_free(node->settling);
-    node->settling = NULL;
-}
+static node_settling *settling_of(cnk_service_task *task) { return CNK_CONTAINER(task, node_settling, task); }
 
 static void give_up(chronik_node *node, const char *why) {
     cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
@@ -45,81 +41,71 @@ static void give_up(chronik_node *node, const char *why) {
                     why);
 }
 
-static void answered(cnk_txn_call *op) {
-    node_settling *s = op->arg;
-    const chronik_loop *loop = s->node->loops[0];
-    const int error = op->call.head.error;
+static void answered(cnk_service_task *task) {
+    node_settling *s = settling_of(task);
+    const int error = task->error;
     const bool again =
         error == CHRONIK_ECONCURRENTTXN || error == CHRONIK_ECOORDINATORLOADING || error == CHRONIK_ECANCELED;
-    cnk_broker_txn_end(op);
-    s->asking = false;
+    cnk_broker_txn_end(&s->op);
     s->partition += !again;
     if (again)
-        loop->ops->timer_set(loop->self, s->timer, loop->ops->now_ns(loop->self) + AGAIN_MS * NS_OF_MS);
+        cnk_service_sleep(task, AGAIN_MS, go_on);
     else
-        go_on(s);
+        go_on(task);
 }
 
-static void ask(node_settling *s) {
+static void ask(node_settling *s, int64_t left_ms) {
     s->op = (cnk_txn_call){.context = &s->context,
                            .call = {.head = {.kind = CNK_TXN_LIST}, .client_version = CNK_TXN_LIST_SETTLE},
-                           .partition = s->partition,
-                           .done = answered,
-                           .arg = s};
-    s->asking = true;
-    s->node->loops[0]->ops->timer_set(s->node->loops[0]->self, s->timer, s->until_ns);
-    if (cnk_broker_txn(s->node->rt.shards[0].broker, &s->op) != CNK_PENDING) answered(&s->op);
+                           .partition = s->partition};
+    cnk_service_task_limit(&s->task, left_ms);
+    cnk_service_txn(&s->task, &s->op, answered);
 }
 
-static void group_answered(cnk_group_call *op) {
-    node_settling *s = op->arg;
-    const chronik_loop *loop = s->node->loops[0];
-    const bool again = op->call.head.error == CHRONIK_ECOORDINATORLOADING;
+static void group_answered(cnk_service_task *task) {
+    node_settling *s = settling_of(task);
+    const bool again = task->error == CHRONIK_ECOORDINATORLOADING;
 
-    cnk_broker_group_end(op);
-    s->asking = s->asks_group = false;
+    cnk_broker_group_end(&s->group_op);
     s->groups_left -= !again;
-    loop->ops->timer_set(loop->self, s->timer, loop->ops->now_ns(loop->self) + (again ? AGAIN_MS * NS_OF_MS : 0));
+    cnk_service_sleep(task, again ? AGAIN_MS : 0, go_on);
 }
 
-static void ask_group(node_settling *s) {
-    s->group_op = (cnk_group_call){.context = &s->context,
-                                   .call = {.head = {.kind = CNK_GROUP_LIST}},
-                                   .partition = s->groups_left - 1,
-                                   .done = group_answered,
-                                   .arg = s};
-    s->asking = s->asks_group = true;
-    s->node->loops[0]->ops->timer_set(s->node->loops[0]->self, s->timer, s->until_ns);
-    if (cnk_broker_group(s->node->rt.shards[0].broker, &s->group_op) != CNK_PENDING) group_answered(&s->group_op);
+static void ask_group(node_settling *s, int64_t left_ms) {
+    s->group_op = (cnk_group_call){
+        .context = &s->context, .call = {.head = {.kind = CNK_GROUP_LIST}}, .partition = s->groups_left - 1};
+    cnk_service_task_limit(&s->task, left_ms);
+    cnk_service_group(&s->task, &s->group_op, group_answered);
 }
 
-static void cancel(node_settling *s) {
-    if (s->asks_group)
-        cnk_broker_group_cancel(&s->group_op);
-    else
-        cnk_broker_txn_cancel(&s->op);
-}
-
-static void go_on(void *arg) {
-    node_settling *s = arg;
+static void finish(node_settling *s, bool is_early) {
     chronik_node *node = s->node;
     void (*done)(chronik_node * node) = s->done;
+
+    cnk_service_task_close(&s->task);
+    cnk_free(s);
+    node->settling = NULL;
     if (node->stop_begun) return;
-    const bool more = s->partition < cnk_broker_txn_partitions(node->rt.shards[0].broker);
-    const uint64_t now_ns = node->loops[0]->ops->now_ns(node->loops[0]->self);
-    if (s->asking) { /* the time is over */
-        cancel(s);
-    } else if (more && now_ns < s->until_ns) {
-        ask(s);
-    } else if (s->groups_left > 0 && now_ns < s->until_ns) {
-        ask_group(s);
-    } else if (s->has_backlog && now_ns < s->until_ns && cnk_tier_backlog_lasts(node->rt.tier)) {
-        node->loops[0]->ops->timer_set(node->loops[0]->self, s->timer, now_ns + AGAIN_MS * NS_OF_MS);
-    } else {
-        if (more) give_up(node, "the disk is slow or full");
-        release(node);
-        done(node);
-    }
+
+    if (is_early) give_up(node, "the disk is slow or full");
+    done(node);
+}
+
+static void go_on(cnk_service_task *task) {
+    node_settling *s = settling_of(task);
+    chronik_node *node = s->node;
+    const bool more = s->partition < cnk_broker_txn_partitions(task->shard);
+    const int64_t left_ns = (int64_t)(s->until_ns - node->loops[0]->ops->now_ns(node->loops[0]->self));
+    const int64_t left_ms = node->stop_begun ? 0 : (left_ns + NS_OF_MS - 1) / NS_OF_MS;
+
+    if (left_ms > 0 && more)
+        ask(s, left_ms);
+    else if (left_ms > 0 && s->groups_left > 0)
+        ask_group(s, left_ms);
+    else if (left_ms > 0 && s->has_backlog && cnk_tier_backlog_lasts(node->rt.tier))
+        cnk_service_sleep(task, AGAIN_MS, go_on);
+    else
+        finish(s, more);
 }
 
 void cnk_node_settle(chronik_node *node, void (*done)(chronik_node *node)) {
@@ -134,7 +120,7 @@ void cnk_node_settle(chronik_node *node, void (*done)(chronik_node *node)) {
         return;
     }
     node_settling *s = cnk_calloc(1, sizeof *s);
-    if (!s || loop->ops->timer_new(loop->self, go_on, s, &s->timer)) {
+    if (!s || cnk_service_task_open(&s->task, node->rt.shards[0].broker, &node->rt.calls_open)) {
         cnk_free(s);
         give_up(node, "memory is short");
         done(node);
@@ -146,13 +132,10 @@ void cnk_node_settle(chronik_node *node, void (*done)(chronik_node *node)) {
     s->groups_left = groups;
     s->until_ns = loop->ops->now_ns(loop->self) + PATIENCE_MS * NS_OF_MS;
     node->settling = s;
-    go_on(s);
+    go_on(&s->task);
 }
 
 bool cnk_node_settle_stop(chronik_node *node) {
-    if (node->settling && node->settling->asking)
-        cancel(node->settling);
-    else if (node->settling)
-        release(node);
+    if (node->settling) cnk_service_task_cancel(&node->settling->task);
     return !node->settling;
 }

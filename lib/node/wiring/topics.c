@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/core/broker.h"
+#include "broker/service/task.h"
 #include "node/runtime/state.h"
 #include "node/wiring/look.h"
 #include "node/wiring/node.h"
@@ -29,7 +29,7 @@ typedef struct creation {
     cnk_topic_setting settings[SETTINGS_MAX];
     cnk_create_topic topic;
     cnk_create_topics op;
-    bool is_pending;
+    cnk_service_task task;
 } creation;
 
 typedef struct node_topics {
@@ -149,11 +149,10 @@ static void end_one(node_topics *all) {
     cnk_free(all);
 }
 
-static void on_created(cnk_create_topics *op) {
-    creation *c = op->arg;
+static void on_created(cnk_service_task *task) {
+    creation *c = CNK_CONTAINER(task, creation, task);
     const int rc = c->topic.error;
 
-    c->is_pending = false;
     if (rc && rc != CHRONIK_ETOPICEXISTS)
         complain(c, rc, c->topic.error_text[0] ? c->topic.error_text : chronik_strerror(rc));
     end_one(c->all);
@@ -167,18 +166,10 @@ static void create(creation *c) {
         return;
     }
 
-    c->op = (cnk_create_topics){.context = &all->context,
-                                .timeout_ms = TIMEOUT_MS,
-                                .topics = &c->topic,
-                                .topic_count = 1,
-                                .done = on_created,
-                                .arg = c};
-    const int rc = cnk_broker_create_topics(all->node->rt.shards[0].broker, &c->op);
-    if (rc < 0) c->topic.error = rc;
-
+    c->op =
+        (cnk_create_topics){.context = &all->context, .timeout_ms = TIMEOUT_MS, .topics = &c->topic, .topic_count = 1};
     all->awaited++;
-    c->is_pending = true;
-    if (rc != CNK_PENDING) on_created(&c->op);
+    cnk_service_create_topics(&c->task, &c->op, on_created);
 }
 
 static const char *next_entry(const char *p) { return p + strspn(p, SEPARATORS); }
@@ -216,6 +207,7 @@ void cnk_node_topics_create(chronik_node *node, cnk_node_topics_done *done) {
         creation *c = &all->creations[all->count++];
         c->all = all;
         c->entry = p;
+        c->task = cnk_service_task_inner(node->rt.shards[0].broker);
         create(c);
     }
     end_one(all);
@@ -226,8 +218,7 @@ bool cnk_node_topics_stop(chronik_node *node) {
     if (!all) return true;
 
     all->awaited++;
-    for (creation *c = all->creations; c < all->creations + all->count; c++)
-        if (c->is_pending) cnk_broker_create_topics_cancel(&c->op);
+    for (creation *c = all->creations; c < all->creations + all->count; c++) cnk_service_task_cancel(&c->task);
 
     end_one(all);
     return !node->topics;
