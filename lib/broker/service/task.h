@@ -53,6 +53,8 @@ void cnk_service_task_close(cnk_service_task *task);
  * runs as soon as the operation ends, perhaps inside the starting or cancelling call. It needs no closing. */
 cnk_service_task cnk_service_task_inner(cnk_shard *shard);
 
+/* Returns true from an operation's start until its next step begins. */
+static inline bool cnk_service_task_is_busy(const cnk_service_task *task) { return task->next != NULL; }
 /* Cuts the operation under way short; the next step still follows. Does nothing during a computation, or if the
  * operation has ended. Later operations are not affected, so the owner notes why it has cancelled. */
 void cnk_service_task_cancel(cnk_service_task *task);
