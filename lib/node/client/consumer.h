@@ -11,6 +11,7 @@
 #ifndef CNK_CLIENT_CONSUMER_H
 #define CNK_CLIENT_CONSUMER_H
 
+#include "broker/service/task.h"
 #include "node/client/call.h"
 #include "node/client/outage.h"
 #include "node/runtime/runtime.h"
@@ -81,7 +82,7 @@ typedef struct client_member { /* the shard's; `id` and `generation` are written
 /* auto.offset.reset; without it, a position outside of the log moves to the nearer end. */
 typedef enum offset_reset { RESET_NEARER, RESET_EARLIEST, RESET_LATEST, RESET_NONE } offset_reset;
 
-typedef enum poll_stage { POLL_NONE, POLL_PARKED, POLL_CREATES, POLL_ASKS, POLL_LISTS, POLL_FETCHES } poll_stage;
+typedef enum poll_stage { POLL_NONE, POLL_PARKED, POLL_FETCHES } poll_stage;
 
 struct chronik_consumer {
     cnk_runtime *rt;
@@ -115,6 +116,7 @@ struct chronik_consumer {
     chronik_timer *timer;
     client_call *call; /* the poll under way */
     poll_stage stage;
+    cnk_service_task task; /* runs the poll's operations, except its fetch. Meanwhile the stage is POLL_NONE */
     bool until_end;
     bool groups_tried;              /* a poll has tried to make the coordinators' topic */
     uint64_t deadline_ns, again_ns; /* of the poll, and of its next attempt; UINT64_MAX: none */

@@ -37,6 +37,8 @@ typedef struct poll_look {
     int what;
 } poll_look;
 
+static client_call *call_of(cnk_service_task *task) { return CNK_CONTAINER(task, chronik_consumer, task)->call; }
+
 /* ---- the end of a poll --------------------------------------------------------------------------------------------- */
 
 /* The consumer may be gone afterwards. */
@@ -125,8 +127,9 @@ static bool lookup_end(client_call *call, int error) {
 
 /* ---- topics -------------------------------------------------------------------------------------------------------- */
 
-static void created(cnk_ensure_topic *op) {
-    client_call *call = op->arg;
+static void created(cnk_service_task *task) {
+    client_call *call = call_of(task);
+    const cnk_ensure_topic *op = &call->consumer->create;
     const cnk_create_topic *t = &op->topic;
     const bool told = op->purpose == CNK_FOR_USER || lookup_end(call, t->error ? CHRONIK_ECOORDINATORUNAVAILABLE : 0);
     if (!t->error && t->partitions_made > 0 && op->purpose == CNK_FOR_USER)
@@ -141,10 +144,8 @@ static void created(cnk_ensure_topic *op) {
 
 static void create(client_call *call, const char *topic, cnk_topic_purpose purpose) {
     chronik_consumer *c = call->consumer;
-    c->stage = POLL_CREATES;
-    c->create = (cnk_ensure_topic){
-        .context = &call->context, .purpose = purpose, .topic.name = cnk_text_of(topic), .done = created, .arg = call};
-    if (cnk_broker_ensure_topic(c->shard->broker, &c->create) != CNK_PENDING) created(&c->create);
+    c->create = (cnk_ensure_topic){.context = &call->context, .purpose = purpose, .topic.name = cnk_text_of(topic)};
+    cnk_service_ensure_topic(&c->task, &c->create, created);
 }
 
 /* Notes which partitions are older than the subscription. A number waits for its topic. With the mutex. */
@@ -204,10 +205,11 @@ static bool ensure_topics(client_call *call) {
 
 /* ---- offsets that the group has committed -------------------------------------------------------------------------- */
 
-static void asked(cnk_group_call *op) {
-    client_call *call = op->arg;
+static void asked(cnk_service_task *task) {
+    client_call *call = call_of(task);
     chronik_consumer *c = call->consumer;
-    int error = op->call.head.error;
+    cnk_group_call *op = &c->ask;
+    int error = task->error;
     pthread_mutex_lock(&c->mutex);
     for (size_t i = 0; i < op->call.topic_count && !error && !c->txn.rewound; i++) {
         const cnk_coord_offset *o = op->call.topics[i].offsets;
@@ -261,9 +263,8 @@ static bool ask_group(client_call *call) {
     pthread_mutex_unlock(&c->mutex);
     if (!memory) finish(call, CHRONIK_ENOMEM, NULL);
     if (count == 0 || !memory) return memory;
-    c->stage = POLL_ASKS;
     lookup_begin(call);
-    c->ask = (cnk_group_call){.context = &call->context, .partition = -1, .done = asked, .arg = call};
+    c->ask = (cnk_group_call){.context = &call->context, .partition = -1};
     c->ask.call.head.kind = CNK_GROUP_OFFSET_FETCH;
     c->ask.call.head.key = (cnk_text){c->group, strlen(c->group)};
     c->ask.call.version = 7;
@@ -271,9 +272,7 @@ static bool ask_group(client_call *call) {
     c->ask.call.generation = -1;
     c->ask.call.topics = topics;
     c->ask.call.topic_count = count;
-    const int rc = cnk_broker_group(c->shard->broker, &c->ask);
-    if (rc < 0) c->ask.call.head.error = rc;
-    if (rc != CNK_PENDING) asked(&c->ask);
+    cnk_service_group(&c->task, &c->ask, asked);
     return false;
 }
 
@@ -304,9 +303,15 @@ static bool note_error(const chronik_consumer *c, client_slot *slot, int error) 
     return error != CHRONIK_EOFFSETRANGE && slot->owned;
 }
 
-static void listed(cnk_list_offsets *op) {
-    client_call *call = op->arg;
+static void listed(cnk_service_task *task) {
+    client_call *call = call_of(task);
     chronik_consumer *c = call->consumer;
+    if (task->refused) {
+        finish(call, task->error, NULL);
+        return;
+    }
+
+    const cnk_list_offsets *op = &call->u.fetch.list;
     const cnk_list_offsets_part *wrong = NULL, *unserved = NULL;
     pthread_mutex_lock(&c->mutex);
     for (size_t i = 0; i < op->part_count; i++) {
@@ -367,18 +372,13 @@ static bool look_up(client_call *call) {
     pthread_mutex_unlock(&c->mutex);
     if (!memory) finish(call, CHRONIK_ENOMEM, NULL);
     if (count == 0 || !memory) return memory;
-    c->stage = POLL_LISTS;
     lookup_begin(call);
     call->u.fetch.list = (cnk_list_offsets){.context = &call->context,
                                             .read_committed = !c->uncommitted,
                                             .current = true,
                                             .parts = parts,
-                                            .part_count = count,
-                                            .done = listed,
-                                            .arg = call};
-    const int rc = cnk_broker_list_offsets(c->shard->broker, &call->u.fetch.list);
-    if (rc == CNK_DONE) listed(&call->u.fetch.list);
-    if (rc < 0) finish(call, rc, NULL);
+                                            .part_count = count};
+    cnk_service_list_offsets(&c->task, &call->u.fetch.list, listed);
     return false;
 }
 
@@ -561,11 +561,8 @@ void cnk_client_poll_cancel(client_call *call) {
     chronik_consumer *c = call->consumer;
     switch (c->stage) {
     case POLL_PARKED: cnk_client_poll_go_on(call); break;
-    case POLL_CREATES: cnk_broker_ensure_topic_cancel(&c->create); break;
-    case POLL_ASKS: cnk_broker_group_cancel(&c->ask); break;
     case POLL_FETCHES: cnk_broker_fetch_cancel(&call->u.fetch.op); break;
-    case POLL_LISTS: cnk_broker_list_offsets_cancel(&call->u.fetch.list); break;
-    case POLL_NONE: break; /* ends soon, and sees it */
+    case POLL_NONE: cnk_service_task_cancel(&c->task); break;
     }
 }
 
