@@ -242,6 +242,7 @@ int chronik_consumer_new(chronik_node *node, const char *group, const char *cons
     if (!rc) {
         c->shard = &rt->shards[atomic_fetch_add(&rt->client->keyless, 1) % rt->shard_count];
         c->task = cnk_service_task_inner(c->shard->broker);
+        c->member.joining = c->member.beating = c->member.leaving = c->member.creating = c->task;
         if (c->worker) c->worker->shard = c->shard;
         if (!send(c, &c->attach_post, run_attach)) rc = cnk_error(err, CHRONIK_ESHUTDOWN, 0, "the node is stopping");
     }

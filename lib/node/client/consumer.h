@@ -51,18 +51,18 @@ typedef struct client_subscription {
 
 typedef struct client_member { /* the shard's; `id` and `generation` are written with the mutex */
     enum { MEMBER_OUT, MEMBER_JOINING, MEMBER_IN } state;
-    cnk_group_call op, beat, leave; /* joining and syncing; heartbeats; leaving */
-    cnk_ensure_topic create;        /* of the coordinators' topic */
-    bool busy, beating, leaving, creating;
-    cnk_arena arena;       /* of what `op` asks */
-    cnk_coord_member self; /* the member that `leave` names */
-    char *id, *left_id;    /* left_id: while `leaving` */
-    int32_t generation;    /* -1: none */
-    bool rejoins;          /* the group rebalances */
-    uint32_t idle_beats;   /* heartbeats since then, without a poll */
-    int lost;              /* why its partitions are another member's; 0: they are not */
-    bool told;             /* the program knows that it loses its partitions */
-    bool assigned;         /* the program does not know its new ones yet */
+    cnk_group_call op, beat, leave;                       /* joining and syncing; heartbeats; leaving */
+    cnk_ensure_topic create;                              /* of the coordinators' topic */
+    cnk_service_task joining, beating, leaving, creating; /* of these four */
+    cnk_arena arena;                                      /* of what `op` asks */
+    cnk_coord_member self;                                /* the member that `leave` names */
+    char *id, *left_id;                                   /* left_id: while a leave waits or is under way; else NULL */
+    int32_t generation;                                   /* -1: none */
+    bool rejoins;                                         /* the group rebalances */
+    uint32_t idle_beats;                                  /* heartbeats since then, without a poll */
+    int lost;                                             /* why its partitions are another member's; 0: they are not */
+    bool told;                                            /* the program knows that it loses its partitions */
+    bool assigned;                                        /* the program does not know its new ones yet */
     bool leads;
     int64_t partitions; /* of all topics, when the leader gave them out */
     uint64_t retry_ns, beat_ns;

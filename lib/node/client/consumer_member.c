@@ -32,39 +32,37 @@ enum { BRIEF_MS = 3000 }; /* in a cluster: the deadline of the calls that a stop
 static void join(chronik_consumer *c);
 
 /* ---- calls to the coordinator --------------------------------------------------------------------------------------
- * Each holds the consumer, and the node's stop, until it is over. */
+ * Each holds the consumer, and the node's stop, until the end of its step. A step that may start the next call frees
+ * the response first. */
 
-static void start(chronik_consumer *c, cnk_group_call *op, bool *busy, void (*done)(cnk_group_call *op)) {
-    *busy = true;
+static void hold(chronik_consumer *c) {
     cnk_client_consumer_ref(c);
     atomic_fetch_add(&c->rt->calls_open, 1);
+}
+
+static void release(chronik_consumer *c) {
+    cnk_runtime *rt = c->rt;
+    if (c->gone && !cnk_client_member_asks(c))
+        cnk_list_remove(&c->link); /* from the shard's list of those that depart */
+    cnk_client_consumer_unref(c);
+    atomic_fetch_sub(&rt->calls_open, 1);
+}
+
+static void start(chronik_consumer *c, cnk_service_task *task, cnk_group_call *op, cnk_service_step *next) {
+    hold(c);
     if (!op->context) op->context = &c->context;
     op->partition = -1;
-    op->done = done;
-    op->arg = c;
     op->call.head.key = (cnk_text){c->group, strlen(c->group)};
-    const int rc = cnk_broker_group(c->shard->broker, op);
-    if (rc < 0) op->call.head.error = rc;
-    if (rc != CNK_PENDING) done(op);
+    cnk_service_group(task, op, next);
+}
+
+static bool is_joining(const client_member *m) {
+    return cnk_service_task_is_busy(&m->joining) || cnk_service_task_is_busy(&m->creating);
 }
 
 bool cnk_client_member_asks(const chronik_consumer *c) {
     const client_member *m = &c->member;
-    return m->busy || m->beating || m->leaving || m->creating;
-}
-
-static void home(chronik_consumer *c, bool *busy) {
-    *busy = false;
-    if (c->gone && !cnk_client_member_asks(c))
-        cnk_list_remove(&c->link); /* from the shard's list of those that depart */
-}
-
-static void over(chronik_consumer *c, cnk_group_call *op, bool *busy) {
-    cnk_runtime *rt = c->rt;
-    home(c, busy);
-    cnk_broker_group_end(op);
-    cnk_client_consumer_unref(c);
-    atomic_fetch_sub(&rt->calls_open, 1);
+    return is_joining(m) || cnk_service_task_is_busy(&m->beating) || m->left_id;
 }
 
 static const cnk_context *brief(const chronik_consumer *c, cnk_context *context) {
@@ -108,17 +106,18 @@ static void id_set(chronik_consumer *c, const cnk_text *id, int32_t generation) 
     pthread_mutex_unlock(&c->mutex);
 }
 
-static void left(cnk_group_call *op) {
-    chronik_consumer *c = op->arg;
+static void left(cnk_service_task *task) {
+    chronik_consumer *c = CNK_CONTAINER(task, chronik_consumer, member.leaving);
+    cnk_broker_group_end(&c->member.leave);
     cnk_free(c->member.left_id);
     c->member.left_id = NULL;
-    over(c, op, &c->member.leaving);
+    release(c);
 }
 
 /* A static member stays in the group, and finds its partitions again when it comes back. */
 static void leave(chronik_consumer *c) {
     client_member *m = &c->member;
-    if (c->instance || !m->id || m->leaving) return;
+    if (c->instance || !m->id || m->left_id) return;
     pthread_mutex_lock(&c->mutex);
     m->left_id = m->id;
     m->id = NULL;
@@ -126,7 +125,7 @@ static void leave(chronik_consumer *c) {
     m->self = (cnk_coord_member){.id = {m->left_id, strlen(m->left_id)}};
     m->leave = (cnk_group_call){.call = {.head = {.kind = CNK_GROUP_LEAVE}, .members = &m->self, .member_count = 1}};
     m->leave.call.version = 3;
-    m->leaving = m->leave_waits = true;
+    m->leave_waits = true;
     if (cnk_list_empty(&c->commits)) cnk_client_member_commits_done(c);
 }
 
@@ -135,7 +134,7 @@ void cnk_client_member_commits_done(chronik_consumer *c) {
     if (!m->leave_waits) return;
     m->leave_waits = false;
     m->leave.context = brief(c, &m->leave_context);
-    start(c, &m->leave, &m->leaving, left);
+    start(c, &m->leaving, &m->leave, left);
 }
 
 /* ---- joining ------------------------------------------------------------------------------------------------------- */
@@ -169,15 +168,17 @@ static int own(void *arg, cnk_text topic, int32_t partition) {
     return cnk_client_slot_own(c, name, partition) ? 0 : CHRONIK_ENOMEM;
 }
 
-static void synced(cnk_group_call *op) {
-    chronik_consumer *c = op->arg;
+static void synced(cnk_service_task *task) {
+    chronik_consumer *c = CNK_CONTAINER(task, chronik_consumer, member.joining);
     client_member *m = &c->member;
-    int error = op->call.head.error;
+    int error = task->error;
     if (!error) {
         pthread_mutex_lock(&c->mutex);
-        error = cnk_client_assignment_read(op->call.ret_assignment, own, c);
+        error = cnk_client_assignment_read(m->op.call.ret_assignment, own, c);
         pthread_mutex_unlock(&c->mutex);
     }
+    cnk_broker_group_end(&m->op);
+
     if (error) {
         refused(c, error);
     } else {
@@ -190,7 +191,7 @@ static void synced(cnk_group_call *op) {
         cnk_client_consumer_schedule(c);
         cnk_client_poll_unpark(c);
     }
-    over(c, op, &m->busy);
+    release(c);
 }
 
 static int32_t partitions_of(void *arg, cnk_text topic) {
@@ -224,14 +225,14 @@ static void sync(chronik_consumer *c, cnk_coord_member *members, size_t count) {
     identify(c, &m->op.call, id);
     m->op.call.protocol_type = (cnk_text){"consumer", 8};
     m->op.call.protocol_name = (cnk_text){"range", 5};
-    start(c, &m->op, &m->busy, synced);
+    start(c, &m->joining, &m->op, synced);
 }
 
-static void joined(cnk_group_call *op) {
-    chronik_consumer *c = op->arg;
+static void joined(cnk_service_task *task) {
+    chronik_consumer *c = CNK_CONTAINER(task, chronik_consumer, member.joining);
     client_member *m = &c->member;
-    cnk_group_request *call = &op->call;
-    int error = call->head.error;
+    cnk_group_request *call = &m->op.call;
+    int error = task->error;
     cnk_coord_member *members = NULL;
     size_t count = 0;
     const bool named =
@@ -263,44 +264,33 @@ static void joined(cnk_group_call *op) {
         }
         m->partitions = partitions_now(c);
     }
-    cnk_client_consumer_ref(c); /* the next call begins when this one is over */
-    atomic_fetch_add(&c->rt->calls_open, 1);
-    over(c, op, &m->busy);
+    cnk_broker_group_end(&m->op);
+
     if (named && m->id && !c->gone)
         join(c);
     else if (error)
         refused(c, error);
     else if (!c->gone)
         sync(c, members, count);
-    cnk_runtime *rt = c->rt;
-    cnk_client_consumer_unref(c);
-    atomic_fetch_sub(&rt->calls_open, 1);
+    release(c);
 }
 
-static void topic_made(cnk_ensure_topic *op) {
-    chronik_consumer *c = op->arg;
-    cnk_runtime *rt = c->rt;
-    home(c, &c->member.creating);
-    if (op->topic.error)
+static void topic_made(cnk_service_task *task) {
+    chronik_consumer *c = CNK_CONTAINER(task, chronik_consumer, member.creating);
+    if (task->error)
         refused(c, CHRONIK_ECOORDINATORUNAVAILABLE);
     else if (!c->gone)
         join(c);
-    cnk_client_consumer_unref(c);
-    atomic_fetch_sub(&rt->calls_open, 1);
+    release(c);
 }
 
 /* The topic that groups live in is made with the first one. */
 static void make_topic(chronik_consumer *c) {
     client_member *m = &c->member;
-    m->creating = true;
-    cnk_client_consumer_ref(c);
-    atomic_fetch_add(&c->rt->calls_open, 1);
-    m->create = (cnk_ensure_topic){.context = &c->context,
-                                   .purpose = CNK_FOR_INTERNAL,
-                                   .topic.name = cnk_text_of(CNK_COORD_GROUPS_TOPIC),
-                                   .done = topic_made,
-                                   .arg = c};
-    if (cnk_broker_ensure_topic(c->shard->broker, &m->create) != CNK_PENDING) topic_made(&m->create);
+    hold(c);
+    m->create = (cnk_ensure_topic){
+        .context = &c->context, .purpose = CNK_FOR_INTERNAL, .topic.name = cnk_text_of(CNK_COORD_GROUPS_TOPIC)};
+    cnk_service_ensure_topic(&m->creating, &m->create, topic_made);
 }
 
 /* The subscription, in the member's memory; NULL: there is none. */
@@ -366,7 +356,7 @@ static void join(chronik_consumer *c) {
     m->op.call.session_timeout_ms = SESSION_MS < limits->session_min_ms   ? limits->session_min_ms
                                     : SESSION_MS > limits->session_max_ms ? limits->session_max_ms
                                                                           : SESSION_MS;
-    start(c, &m->op, &m->busy, joined);
+    start(c, &m->joining, &m->op, joined);
 }
 
 /* ---- a poll's part ------------------------------------------------------------------------------------------------- */
@@ -431,20 +421,21 @@ bool cnk_client_member_prepare(chronik_consumer *c, client_call *call) {
     }
     if (m->state == MEMBER_IN) return true;
     c->stage = POLL_PARKED;
-    if (m->state == MEMBER_OUT && m->retry_ns <= cnk_client_consumer_now(c) && !m->busy && !m->creating) join(c);
+    if (m->state == MEMBER_OUT && m->retry_ns <= cnk_client_consumer_now(c) && !is_joining(m)) join(c);
     if (c->call == call && c->stage == POLL_PARKED) cnk_client_consumer_schedule(c);
     return false;
 }
 
 /* ---- heartbeats ---------------------------------------------------------------------------------------------------- */
 
-static void beaten(cnk_group_call *op) {
-    chronik_consumer *c = op->arg;
+static void beaten(cnk_service_task *task) {
+    chronik_consumer *c = CNK_CONTAINER(task, chronik_consumer, member.beating);
     client_member *m = &c->member;
     const bool current =
-        m->state == MEMBER_IN && op->call.generation == m->generation && m->id && strcmp(m->id, m->beat_id) == 0;
-    const int error = current ? op->call.head.error : 0;
-    note_answer(c, op->call.head.error, m->beat_asked_ns);
+        m->state == MEMBER_IN && m->beat.call.generation == m->generation && m->id && strcmp(m->id, m->beat_id) == 0;
+    const int error = current ? task->error : 0;
+    cnk_broker_group_end(&m->beat);
+    note_answer(c, task->error, m->beat_asked_ns);
     if (error == CHRONIK_EREBALANCE) m->rejoins = true;
     if (error == CHRONIK_EUNKNOWNMEMBER || error == CHRONIK_EGENERATION || error == CHRONIK_EFENCEDINSTANCE) {
         m->lost = error;
@@ -452,20 +443,20 @@ static void beaten(cnk_group_call *op) {
     }
     if (!cnk_client_group_passes(error)) m->is_reclaiming = false;
     if (m->rejoins || m->lost || m->outage.error) cnk_client_poll_hurry(c);
-    over(c, op, &m->beating);
+    release(c);
 }
 
 static void beat(chronik_consumer *c, uint64_t now) {
     client_member *m = &c->member;
     const char *id = m->id ? m->id : "";
-    if (m->beating) return;
+    if (cnk_service_task_is_busy(&m->beating)) return;
     cnk_free(m->beat_id);
     m->beat_id = cnk_memdup(id, strlen(id) + 1);
     if (!m->beat_id) return;
     m->beat_asked_ns = now;
     m->beat = (cnk_group_call){.call = {.head = {.kind = CNK_GROUP_HEARTBEAT}}};
     identify(c, &m->beat.call, m->beat_id);
-    start(c, &m->beat, &m->beating, beaten);
+    start(c, &m->beating, &m->beat, beaten);
 }
 
 /* Without memory, the member stays lost. */
@@ -502,8 +493,7 @@ void cnk_client_member_tick(chronik_consumer *c, uint64_t now) {
     client_member *m = &c->member;
     if (c->gone || !c->group || !c->shares) return;
     if (c->stage == POLL_PARKED && tell_outage(c)) return;
-    if (m->state == MEMBER_OUT && c->call && c->stage == POLL_PARKED && now >= m->retry_ns && !m->busy &&
-        !m->creating) {
+    if (m->state == MEMBER_OUT && c->call && c->stage == POLL_PARKED && now >= m->retry_ns && !is_joining(m)) {
         join(c);
         return;
     }
@@ -536,16 +526,16 @@ uint64_t cnk_client_member_due(const chronik_consumer *c) {
 
 void cnk_client_member_cancel(chronik_consumer *c) {
     client_member *m = &c->member;
-    if (m->leaving && !m->leave_waits) cnk_broker_group_cancel(&m->leave);
-    if (m->beating) cnk_broker_group_cancel(&m->beat);
-    if (m->busy) cnk_broker_group_cancel(&m->op);
-    if (m->creating) cnk_broker_ensure_topic_cancel(&m->create);
+    cnk_service_task_cancel(&m->leaving);
+    cnk_service_task_cancel(&m->beating);
+    cnk_service_task_cancel(&m->joining);
+    cnk_service_task_cancel(&m->creating);
 }
 
 void cnk_client_member_end(chronik_consumer *c) {
     client_member *m = &c->member;
     if (m->state == MEMBER_JOINING && !m->id && !c->instance) { /* the join ends soon, and then leaves */
-        if (m->beating) cnk_broker_group_cancel(&m->beat);
+        cnk_service_task_cancel(&m->beating);
         return;
     }
     const bool in = m->state != MEMBER_OUT && !m->lost;

@@ -666,7 +666,8 @@ void cnk_client_consumer_schedule(chronik_consumer *c) {
 }
 
 static const char *why_parked(const chronik_consumer *c) {
-    if (c->member.state != MEMBER_JOINING || !c->member.busy || c->member.outage.error) return NULL;
+    const client_member *m = &c->member;
+    if (m->state != MEMBER_JOINING || !cnk_service_task_is_busy(&m->joining) || m->outage.error) return NULL;
     return "timed out: the group gives out its partitions only when all its members poll. Poll or close its other "
            "consumers. The node's log names those of its own process";
 }
