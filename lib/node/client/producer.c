@@ -70,6 +70,7 @@ int chronik_producer_new(chronik_node *node, const char *transactional_id, chron
     p->consumer = consumer;
     p->timeout_ms = timeout_ms;
     p->refs = 1;
+    p->queue.task = cnk_service_task_inner(p->shard->broker);
     cnk_list_init(&p->queue.calls);
     cnk_list_init(&p->sends.batches);
     *ret_producer = p;

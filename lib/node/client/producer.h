@@ -14,6 +14,7 @@
 
 #include <chronik/producer.h>
 
+#include "broker/service/task.h"
 #include "node/client/call.h"
 #include "platform/base/map.h"
 
@@ -39,7 +40,8 @@ struct chronik_producer {
     chronik_error cause; /* of ABORTABLE; of NEW, if the producer has lost its id */
     struct {             /* producer_queue.c's */
         cnk_list calls;
-        producer_step *next, *cancel; /* NULL: the first call has not begun; no operation is under way */
+        cnk_service_task task;
+        producer_step *next; /* NULL: the first call has not begun */
         chronik_post post;
         chronik_timer *timer; /* NULL while there is no call */
         producer_step *on_time;
@@ -50,7 +52,6 @@ struct chronik_producer {
         cnk_map partitions; /* of the transaction */
         cnk_list batches;   /* the partitions of the round */
         size_t calls;       /* the round has so many, from the first */
-        int error;          /* of the whole round */
         cnk_produce op;
     } sends;
     cnk_ensure_topic create;

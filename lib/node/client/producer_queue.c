@@ -59,18 +59,17 @@ static void run_steps(chronik_post *post) {
     cnk_client_producer_unref(p);
 }
 
-void cnk_client_producer_resume(chronik_producer *p) {
+static void defer_steps(chronik_producer *p) {
     if (p->queue.timer) (void)timer_set(p, UINT64_MAX, NULL);
-    p->queue.cancel = NULL;
     p->queue.post.run = run_steps;
     p->shard->loop->ops->defer(p->shard->loop->self, &p->queue.post);
 }
 
-static void cancel_operation(chronik_producer *p) {
-    producer_step *cancel = p->queue.cancel;
-    p->queue.cancel = NULL;
-    if (cancel) cancel(p);
+void cnk_client_producer_resume(cnk_service_task *task) {
+    defer_steps(CNK_CONTAINER(task, chronik_producer, queue.task));
 }
+
+static void cancel_operation(chronik_producer *p) { cnk_service_task_cancel(&p->queue.task); }
 
 /* ---- calls --------------------------------------------------------------------------------------------------------- */
 
@@ -89,7 +88,7 @@ static void run_enqueue(chronik_post *post) {
     if (call->shard->draining) release(call);
     if (!cnk_call_begin(call)) return;
     chronik_producer *p = call->producer.of;
-    if (cnk_list_empty(&p->queue.calls)) cnk_client_producer_resume(p);
+    if (cnk_list_empty(&p->queue.calls)) defer_steps(p);
     cnk_list_push_back(&p->queue.calls, &call->producer.link);
 }
 
@@ -113,31 +112,22 @@ client_call *cnk_client_producer_pop(chronik_producer *p) {
 
 /* ---- waiting ------------------------------------------------------------------------------------------------------- */
 
-void cnk_client_producer_await(chronik_producer *p, int rc, int *error, producer_step *cancel, producer_step *next) {
+void cnk_client_producer_await(chronik_producer *p, producer_step *next) {
     p->queue.next = next;
-    if (rc < 0) *error = rc;
-    if (rc != CNK_PENDING) {
-        cnk_client_producer_resume(p);
-        return;
-    }
+    if (!cnk_service_task_is_busy(&p->queue.task)) return;
+
     const uint64_t at_ns = cnk_client_producer_call(p)->context.deadline_ns + GRACE_MS * NS_OF_MS;
-    p->queue.cancel = cancel;
     if (p->queue.stopping || !timer_set(p, at_ns, cancel_operation)) cancel_operation(p);
 }
-
-static void on_created(cnk_ensure_topic *op) { cnk_client_producer_resume(op->arg); }
-static void cancel_create(chronik_producer *p) { cnk_broker_ensure_topic_cancel(&p->create); }
 
 static void create(chronik_producer *p, const char *topic, cnk_topic_purpose purpose, bool validate_only,
                    producer_step *next) {
     p->create = (cnk_ensure_topic){.context = &cnk_client_producer_call(p)->context,
                                    .purpose = purpose,
                                    .topic.name = cnk_text_of(topic),
-                                   .validate_only = validate_only,
-                                   .done = on_created,
-                                   .arg = p};
-    const int rc = cnk_broker_ensure_topic(p->shard->broker, &p->create);
-    cnk_client_producer_await(p, rc, &p->create.topic.error, cancel_create, next);
+                                   .validate_only = validate_only};
+    cnk_service_ensure_topic(&p->queue.task, &p->create, cnk_client_producer_resume);
+    cnk_client_producer_await(p, next);
 }
 
 void cnk_client_producer_create(chronik_producer *p, const char *topic, cnk_topic_purpose purpose,
@@ -174,7 +164,7 @@ bool cnk_client_producer_retry(chronik_producer *p, int error, producer_step *st
     if (!cnk_client_producer_retriable(error) || p->queue.stopping) return false;
     const uint64_t at_ns = now_ns(p) + p->queue.pause_ms * NS_OF_MS;
     if (at_ns >= cnk_client_producer_call(p)->context.deadline_ns) return false;
-    if (!timer_set(p, at_ns, cnk_client_producer_resume)) return false;
+    if (!timer_set(p, at_ns, defer_steps)) return false;
     p->queue.pause_ms = (uint32_t)cnk_backoff(p->queue.pause_ms, 1, PAUSE_MAX_MS);
     p->queue.next = step;
     return true;

@@ -19,9 +19,10 @@ static inline client_call *cnk_client_producer_call(const chronik_producer *p) {
 /* Takes that call out of the queue. The caller answers it. */
 client_call *cnk_client_producer_pop(chronik_producer *p);
 
-/* An operation's start has returned `rc`; a failure goes to *error. Its `done` must call cnk_client_producer_resume. */
-void cnk_client_producer_await(chronik_producer *p, int rc, int *error, producer_step *cancel, producer_step *next);
-void cnk_client_producer_resume(chronik_producer *p);
+/* Defers the producer's next step. Each operation of p->queue.task names this as its step. */
+void cnk_client_producer_resume(cnk_service_task *task);
+/* Limits the operation that the task has just started to the call's deadline. `next` follows it, also if it has ended. */
+void cnk_client_producer_await(chronik_producer *p, producer_step *next);
 /* Makes a topic and awaits that. `next` finds the result in p->create. */
 void cnk_client_producer_create(chronik_producer *p, const char *topic, cnk_topic_purpose purpose, producer_step *next);
 /* Does the same, but only validates the creation. */

@@ -126,8 +126,9 @@ static void end_round(chronik_producer *p, int error, const char *why) {
 
 static void tried(chronik_producer *p) {
     const cnk_produce *op = &p->sends.op;
-    int error = p->sends.error;
-    for (size_t i = 0; i < op->part_count && !p->sends.error; i++) {
+    const int refusal = p->queue.task.error; /* of the whole round */
+    int error = refusal;
+    for (size_t i = 0; i < op->part_count && !refusal; i++) {
         const cnk_produce_part *part = &op->parts[i];
         target *t = target_find(p, &part->route);
         cnk_free(t->last_try.faults);
@@ -136,11 +137,13 @@ static void tried(chronik_producer *p) {
         if (part->error && (!error || cnk_client_producer_retriable(error))) error = part->error;
     }
     cnk_free(op->parts);
-    if (!cnk_client_producer_retry(p, error, try_round)) end_round(p, p->sends.error, NULL);
+    if (!cnk_client_producer_retry(p, error, try_round)) end_round(p, refusal, NULL);
 }
 
-static void on_produced(cnk_produce *op) { cnk_client_producer_resume(op->arg); }
-static void cancel(chronik_producer *p) { cnk_broker_produce_cancel(&p->sends.op); }
+static void on_produced(cnk_produce *op) { cnk_service_task_end(op->arg, 0, NULL); }
+static void cancel(cnk_service_task *task) {
+    cnk_broker_produce_cancel(&CNK_CONTAINER(task, chronik_producer, queue.task)->sends.op);
+}
 
 static void try_round(chronik_producer *p) {
     cnk_produce *op = &p->sends.op;
@@ -155,7 +158,7 @@ static void try_round(chronik_producer *p) {
                         .list_faults = true,
                         .parts = cnk_calloc(count, sizeof *op->parts),
                         .done = on_produced,
-                        .arg = p};
+                        .arg = &p->queue.task};
     CNK_LIST_EACH (l, &p->sends.batches) {
         const target *t = CNK_CONTAINER(l, target, node);
         if (!op->parts || !t->last_try.error) continue;
@@ -164,9 +167,11 @@ static void try_round(chronik_producer *p) {
                                                          .data = t->batch.data,
                                                          .len = (uint32_t)t->batch.len};
     }
-    p->sends.error = 0;
+
+    cnk_service_task_begin(&p->queue.task, cancel, cnk_client_producer_resume);
     const int rc = op->parts ? cnk_broker_produce(p->shard->broker, op) : CHRONIK_ENOMEM;
-    cnk_client_producer_await(p, rc, &p->sends.error, cancel, tried);
+    if (rc != CNK_PENDING) cnk_service_task_end(&p->queue.task, rc < 0 ? rc : 0, NULL);
+    cnk_client_producer_await(p, tried);
 }
 
 /* ---- the start of a round ------------------------------------------------------------------------------------------ */

@@ -23,9 +23,6 @@ static producer_step read_position, store_offsets, store_position, end_txn, awai
 
 /* ---- operations ---------------------------------------------------------------------------------------------------- */
 
-static void on_txn(cnk_txn_call *op) { cnk_client_producer_resume(op->arg); }
-static void cancel_txn(chronik_producer *p) { cnk_broker_txn_cancel(&p->txn); }
-
 static void ask_txn(chronik_producer *p, cnk_txn_kind kind, producer_step *next) {
     const bool local = kind == CNK_TXN_INIT && !cnk_broker_cluster(p->rt->broker);
     p->txn = (cnk_txn_call){.context = &cnk_client_producer_call(p)->context,
@@ -35,10 +32,9 @@ static void ask_txn(chronik_producer *p, cnk_txn_kind kind, producer_step *next)
                                      .producer_epoch = p->epoch,
                                      .timeout_ms = p->timeout_ms,
                                      .commit = p->state == PRODUCER_COMMITTING},
-                            .partition = -1,
-                            .done = on_txn,
-                            .arg = p};
-    cnk_client_producer_await(p, cnk_broker_txn(p->shard->broker, &p->txn), &p->txn.call.head.error, cancel_txn, next);
+                            .partition = -1};
+    cnk_service_txn(&p->queue.task, &p->txn, cnk_client_producer_resume);
+    cnk_client_producer_await(p, next);
 }
 
 static int txn_result(chronik_producer *p) {
@@ -46,17 +42,10 @@ static int txn_result(chronik_producer *p) {
     return p->txn.call.head.error;
 }
 
-static void on_group(cnk_group_call *op) { cnk_client_producer_resume(op->arg); }
-static void cancel_group(chronik_producer *p) { cnk_broker_group_cancel(&p->offsets); }
-
 static void ask_group(chronik_producer *p, const cnk_group_request *request, producer_step *next) {
     cnk_group_call *op = &p->offsets;
-    *op = (cnk_group_call){.context = &cnk_client_producer_call(p)->context,
-                           .call = *request,
-                           .partition = -1,
-                           .by_owner = true,
-                           .done = on_group,
-                           .arg = p};
+    *op = (cnk_group_call){
+        .context = &cnk_client_producer_call(p)->context, .call = *request, .partition = -1, .by_owner = true};
     if (request->head.kind == CNK_GROUP_OFFSET_COMMIT) {
         op->claim = (cnk_claim){p->id, p->producer_id, p->epoch, .add = true};
         op->call.transactional = true;
@@ -64,7 +53,8 @@ static void ask_group(chronik_producer *p, const cnk_group_request *request, pro
         op->call.producer_epoch = p->epoch;
         cnk_client_producer_move(p, PRODUCER_OPEN);
     }
-    cnk_client_producer_await(p, cnk_broker_group(p->shard->broker, op), &op->call.head.error, cancel_group, next);
+    cnk_service_group(&p->queue.task, op, cnk_client_producer_resume);
+    cnk_client_producer_await(p, next);
 }
 
 static int group_result(chronik_producer *p) {
