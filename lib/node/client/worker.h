@@ -11,6 +11,7 @@
 
 #include "broker/delivery/letter_topic.h"
 #include "broker/delivery/op_share.h"
+#include "broker/service/task.h"
 #include "node/client/outage.h"
 #include "node/runtime/caller.h"
 
@@ -64,7 +65,9 @@ typedef struct worker_source {
 } worker_source;
 
 typedef struct worker_member {
-    enum { STEP_NONE, STEP_CONFIGURES, STEP_CREATES, STEP_BEATS } step; /* the operation under way */
+    /* At most one of these tasks is busy. */
+    cnk_service_task preparing; /* runs `alter` and `create`; a close cancels it */
+    cnk_service_task beating;   /* runs `beat`; only the stop's deadline cancels it */
     bool configured, assigned;
     bool checked;       /* the group can take a shared worker, so its options may be stored */
     bool validated;     /* the options would be accepted, so their dead-letter topic may be created */
@@ -135,7 +138,8 @@ typedef struct client_worker {
         struct worker_lease *lease; /* fetched, and not delivered yet */
         chronik_error error;
     } poll;
-    struct {                                 /* worker_due.c */
+    struct { /* worker_due.c */
+        cnk_service_task task;
         struct cnk_schedule_call *op;        /* NULL: none is under way */
         uint64_t began_ns;                   /* of the poll */
         uint64_t ask_ns;                     /* of `op`, or of the next one; 0: this poll has asked nothing */

@@ -52,8 +52,9 @@ static bool is_behind(client_worker *w, const cnk_schedule_call *op) {
     return false;
 }
 
-static void answered(cnk_schedule_call *op) {
-    client_worker *w = op->arg;
+static void answered(cnk_service_task *task) {
+    client_worker *w = CNK_CONTAINER(task, client_worker, due.task);
+    cnk_schedule_call *op = w->due.op;
     const bool is_current = w->poll.call && w->due.ask_ns != 0;
 
     if (is_current && is_behind(w, op)) {
@@ -80,13 +81,7 @@ static void ask(client_worker *w, const cnk_meta_topic *topic) {
     op->context = &w->context;
     op->route.topic = cnk_text_of(w->due.asked);
     op->kind = CNK_SCHEDULE_LIST;
-    op->done = answered;
-    op->arg = w;
-
-    const int rc = cnk_broker_schedule(w->shard->broker, op);
-    if (rc == CNK_PENDING) return;
-    op->error = rc;
-    answered(op);
+    cnk_schedule_ask(&w->due.task, op, answered);
 }
 
 void cnk_client_due_begin(client_worker *w) {
@@ -110,6 +105,4 @@ bool cnk_client_due_have_arrived(client_worker *w) {
     return false;
 }
 
-void cnk_client_due_cancel(client_worker *w) {
-    if (w->due.op) cnk_broker_schedule_cancel(w->due.op);
-}
+void cnk_client_due_cancel(client_worker *w) { cnk_service_task_cancel(&w->due.task); }

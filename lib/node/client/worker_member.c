@@ -23,12 +23,19 @@ static bool passes(int error) {
            error == CHRONIK_ETOPICEXISTS;
 }
 
+static client_worker *preparing_worker(cnk_service_task *task) {
+    return CNK_CONTAINER(task, client_worker, member.preparing);
+}
+
+bool cnk_client_worker_member_is_busy(const client_worker *w) {
+    return cnk_service_task_is_busy(&w->member.preparing) || cnk_service_task_is_busy(&w->member.beating);
+}
+
 static void step_ended(client_worker *w, int error, cnk_text why, cnk_text subject) {
     worker_member *m = &w->member;
     const uint64_t now = cnk_client_worker_now(w);
     if (error) m->retry_ns = now + cnk_client_worker_retry_ns(w);
-    CNK_ASSERT(m->step != STEP_NONE);
-    m->step = STEP_NONE;
+    CNK_ASSERT(!cnk_client_worker_member_is_busy(w));
     cnk_client_worker_wake(w);
     cnk_client_outage_note(&m->outage, error, m->asked_ns);
     if (!error || (passes(error) && !cnk_client_outage_is_long(&m->outage, now))) return;
@@ -85,26 +92,31 @@ static bool may_configure(client_worker *w) {
             may(w, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, letters) && may_create(w, letters));
 }
 
-static void configured(cnk_alter_configs *op) {
-    client_worker *w = op->arg;
-    w->member.configured = op->topics->error == 0;
+static void options_ended(client_worker *w) {
+    const cnk_alter_topic *altered = &w->member.altered;
+    step_ended(w, altered->error, cnk_text_of(altered->error_text), altered->name);
+}
+
+static void configured(cnk_service_task *task) {
+    client_worker *w = preparing_worker(task);
+    w->member.configured = w->member.altered.error == 0;
     if (w->member.configured && !w->takes.user) w->has_stored = true;
     w->member.configured_ns = cnk_client_worker_now(w);
-    step_ended(w, op->topics->error, cnk_text_of(op->topics->error_text), w->group);
+    options_ended(w);
 }
 
-static void configured_by_user(cnk_alter_configs *op) {
-    const client_worker *w = op->arg;
-    for (size_t i = 0; op->topics->error == 0 && i < w->option_count; i++)
+static void configured_by_user(cnk_service_task *task) {
+    const client_worker *w = preparing_worker(task);
+    for (size_t i = 0; w->member.altered.error == 0 && i < w->option_count; i++)
         cnk_shard_audit_change(&w->context, "take", "group", w->group, w->options[i].name);
-    configured(op);
+    configured(task);
 }
 
-static void validated(cnk_alter_configs *op) {
-    client_worker *w = op->arg;
-    w->member.validated = op->topics->error == 0;
+static void validated(cnk_service_task *task) {
+    client_worker *w = preparing_worker(task);
+    w->member.validated = w->member.altered.error == 0;
     w->option_count = w->takes.option_count; /* the defaults are chosen anew */
-    step_ended(w, op->topics->error, cnk_text_of(op->topics->error_text), w->group);
+    options_ended(w);
 }
 
 static void add_default(client_worker *w, const char *name, const char *value) {
@@ -115,27 +127,24 @@ static void add_default(client_worker *w, const char *name, const char *value) {
 }
 
 /* Sets the options in member.altered. `needed` false: it only calls `done`. */
-static void alter(client_worker *w, bool needed, void (*done)(cnk_alter_configs *op)) {
+static void alter(client_worker *w, bool needed, cnk_service_step *done) {
     static const uint8_t set = CNK_CHANGE_SET;
     worker_member *m = &w->member;
-    CNK_ASSERT(m->step == STEP_NONE);
-    m->step = STEP_CONFIGURES;
     m->altered.changes = m->altered.group ? m->changes : &set;
     m->alter = (cnk_alter_configs){.context = &w->context,
                                    .timeout_ms = CALL_TIMEOUT_MS,
                                    .validate_only = done == validated,
                                    .topics = &m->altered,
-                                   .topic_count = 1,
-                                   .done = done,
-                                   .arg = w};
-    const int rc = needed ? cnk_broker_alter_configs(w->shard->broker, &m->alter) : CNK_DONE;
-    if (rc < 0) m->altered.error = rc;
-    if (rc != CNK_PENDING) done(&m->alter);
+                                   .topic_count = 1};
+    if (needed)
+        cnk_service_alter_configs(&m->preparing, &m->alter, done);
+    else
+        done(&m->preparing);
 }
 
-static void described(cnk_group_call *op) {
-    client_worker *w = op->arg;
-    const cnk_group_request *call = &op->call;
+static void described(cnk_service_task *task) {
+    client_worker *w = CNK_CONTAINER(task, client_worker, member.beating);
+    const cnk_group_request *call = &w->member.beat.call;
     const int32_t most = cnk_meta_group_settings(cnk_shard_image(w->shard->broker), w->group).share.members_max;
     const char *why = "";
     int error = call->head.error;
@@ -150,7 +159,7 @@ static void described(cnk_group_call *op) {
     }
     w->member.checked = error == 0;
     step_ended(w, error, cnk_text_of(why), w->group);
-    cnk_broker_group_end(op);
+    cnk_broker_group_end(&w->member.beat);
 }
 
 static uint64_t beat_deadline_ns(const client_worker *w) {
@@ -161,15 +170,11 @@ static uint64_t beat_deadline_ns(const client_worker *w) {
 /* The options must be stored before the join. So a take first asks whether the group would refuse that join. */
 static void check_group(client_worker *w) {
     worker_member *m = &w->member;
-    CNK_ASSERT(m->step == STEP_NONE);
-    m->step = STEP_BEATS;
     m->context = w->context;
     if (cnk_client_worker_in_cluster(w)) m->context.deadline_ns = beat_deadline_ns(w);
-    m->beat = (cnk_group_call){.context = &m->context, .partition = -1, .done = described, .arg = w};
+    m->beat = (cnk_group_call){.context = &m->context, .partition = -1};
     m->beat.call = (cnk_group_request){.head = {.kind = CNK_GROUP_DESCRIBE, .key = w->group}};
-    const int rc = cnk_broker_group(w->shard->broker, &m->beat);
-    if (rc < 0) m->beat.call.head.error = rc;
-    if (rc != CNK_PENDING) described(&m->beat);
+    cnk_service_group(&m->beating, &m->beat, described);
 }
 
 static bool lacks_letter_topic(const client_worker *w) {
@@ -202,10 +207,10 @@ static int64_t kept_ms(const client_worker *w, const char *name) {
     return topic->settings.delete_ && topic->settings.retention_ms >= 0 ? topic->settings.retention_ms : INT64_MAX;
 }
 
-static void retention_raised(cnk_alter_configs *op) {
-    client_worker *w = op->arg;
-    w->member.made_letters = op->topics->error != 0;
-    step_ended(w, op->topics->error, cnk_text_of(op->topics->error_text), op->topics->name);
+static void retention_raised(cnk_service_task *task) {
+    client_worker *w = preparing_worker(task);
+    w->member.made_letters = w->member.altered.error != 0;
+    options_ended(w);
 }
 
 /* Dead letters are kept at least as long as their jobs would have been. */
@@ -226,14 +231,15 @@ static void raise_retention(client_worker *w, const char *letters) {
 
 /* ---- topics ----------------------------------------------------------------------------------------------------- */
 
-static void created(cnk_ensure_topic *op) {
-    const client_worker *w = op->arg;
+static void created(cnk_service_task *task) {
+    client_worker *w = preparing_worker(task);
+    const cnk_ensure_topic *op = &w->member.create;
     const bool is_new = op->topic.error == 0 && op->topic.partitions_made > 0;
     if (w->takes.user && op->purpose != CNK_FOR_INTERNAL && is_new)
         cnk_shard_audit_change(&w->context, "take", "topic", op->topic.name, cnk_text_of("created"));
     if (!w->takes.user && op->purpose == CNK_FOR_USER && is_new)
         cnk_client_warn_of_made_topic(w->shard->rt, "worker", op->topic.name);
-    step_ended(op->arg, op->topic.error, cnk_text_of(op->topic.error_text), op->topic.name);
+    step_ended(w, op->topic.error, cnk_text_of(op->topic.error_text), op->topic.name);
 }
 
 /* Returns the largest max.message.bytes of the worker's topics. */
@@ -251,18 +257,15 @@ static uint32_t job_bytes_max(client_worker *w) {
 
 static void create(client_worker *w, const char *name, cnk_topic_purpose purpose) {
     worker_member *m = &w->member;
-    CNK_ASSERT(m->step == STEP_NONE);
     if (purpose != CNK_FOR_INTERNAL && !may_create(w, name)) return;
-    m->step = STEP_CREATES;
-    m->create = (cnk_ensure_topic){
-        .context = &w->context, .purpose = purpose, .topic.name = cnk_text_of(name), .done = created, .arg = w};
+    m->create = (cnk_ensure_topic){.context = &w->context, .purpose = purpose, .topic.name = cnk_text_of(name)};
     if (purpose == CNK_FOR_LETTERS) {
         m->made_letters = true;
         m->create.topic.settings = m->letter_options.settings;
         m->create.topic.setting_count =
             cnk_delivery_letter_topic(w->shard->broker, job_bytes_max(w), &m->letter_options);
     }
-    if (cnk_broker_ensure_topic(w->shard->broker, &m->create) != CNK_PENDING) created(&m->create);
+    cnk_service_ensure_topic(&m->preparing, &m->create, created);
 }
 
 /* False: all is ready for the join. */
@@ -289,10 +292,10 @@ static bool set_up(client_worker *w, const char *missing) {
 
 /* ---- heartbeats ------------------------------------------------------------------------------------------------- */
 
-static void beaten(cnk_group_call *op) {
-    client_worker *w = op->arg;
+static void beaten(cnk_service_task *task) {
+    client_worker *w = CNK_CONTAINER(task, client_worker, member.beating);
     worker_member *m = &w->member;
-    const cnk_group_request *call = &op->call;
+    const cnk_group_request *call = &m->beat.call;
     int error = call->head.error;
     m->epoch = error ? CNK_MEMBER_JOINS : call->ret_generation; /* a join is always valid, and costs no lock */
     if (call->generation == CNK_MEMBER_LEAVES) {
@@ -307,7 +310,7 @@ static void beaten(cnk_group_call *op) {
         if (call->generation != CNK_MEMBER_JOINS) error = 0; /* the group has dropped the member */
     }
     step_ended(w, error, call->ret_message, w->group);
-    cnk_broker_group_end(op);
+    cnk_broker_group_end(&m->beat);
     cnk_free(m->names);
     m->names = NULL;
 }
@@ -327,12 +330,10 @@ static int tell_topics(client_worker *w, cnk_group_heartbeat *h) {
 static void beat(client_worker *w, int32_t epoch) {
     worker_member *m = &w->member;
     const bool in_cluster = cnk_client_worker_in_cluster(w);
-    CNK_ASSERT(m->step == STEP_NONE);
-    m->step = STEP_BEATS;
     m->known = true;
     m->context = w->context;
     if (in_cluster) m->context.deadline_ns = beat_deadline_ns(w);
-    m->beat = (cnk_group_call){.context = &m->context, .partition = -1, .done = beaten, .arg = w};
+    m->beat = (cnk_group_call){.context = &m->context, .partition = -1};
     m->beat.call = (cnk_group_request){.head = {.kind = CNK_GROUP_MEMBER_HEARTBEAT, .key = w->group},
                                        .type = CNK_GROUP_SHARE,
                                        .version = 1,
@@ -341,15 +342,16 @@ static void beat(client_worker *w, int32_t epoch) {
                                        .client_id = w->context.client_id,
                                        .client_host = cnk_text_of(in_cluster ? m->host : "/"),
                                        .rebalance_timeout_ms = -1};
-    int rc = epoch == CNK_MEMBER_JOINS ? tell_topics(w, &m->beat.call.heartbeat) : 0;
-    if (rc == 0) rc = cnk_broker_group(w->shard->broker, &m->beat);
-    if (rc < 0) m->beat.call.head.error = rc;
-    if (rc != CNK_PENDING) beaten(&m->beat);
+    if (epoch == CNK_MEMBER_JOINS) m->beat.call.head.error = tell_topics(w, &m->beat.call.heartbeat);
+    if (m->beat.call.head.error)
+        beaten(&m->beating);
+    else
+        cnk_service_group(&m->beating, &m->beat, beaten);
 }
 
 uint64_t cnk_client_worker_member_advance(client_worker *w, const char *missing) {
     worker_member *m = &w->member;
-    if (m->step != STEP_NONE || w->canceled) return UINT64_MAX;
+    if (cnk_client_worker_member_is_busy(w) || w->canceled) return UINT64_MAX;
     const uint64_t now = m->asked_ns = cnk_client_worker_now(w);
     const bool polled = cnk_client_worker_is_polled(w);
     const uint64_t idle_ns = cnk_shard_run_ns(w->shard->broker) - w->poll.ended_ns;
@@ -365,12 +367,9 @@ uint64_t cnk_client_worker_member_advance(client_worker *w, const char *missing)
         beat(w, m->epoch);
     else if ((polled ? !set_up(w, missing) : m->assigned) && joins)
         beat(w, CNK_MEMBER_JOINS);
-    return m->step == STEP_NONE && !joins ? m->beat_ns : UINT64_MAX;
+    return !cnk_client_worker_member_is_busy(w) && !joins ? m->beat_ns : UINT64_MAX;
 }
 
 void cnk_client_worker_member_cancel(client_worker *w) {
-    worker_member *m = &w->member;
-    if (w->canceled && m->step == STEP_BEATS) cnk_broker_group_cancel(&m->beat);
-    if (!w->canceled && m->step == STEP_CONFIGURES) cnk_broker_alter_configs_cancel(&m->alter);
-    if (!w->canceled && m->step == STEP_CREATES) cnk_broker_ensure_topic_cancel(&m->create);
+    cnk_service_task_cancel(w->canceled ? &w->member.beating : &w->member.preparing);
 }

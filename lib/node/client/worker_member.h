@@ -8,5 +8,7 @@
 uint64_t cnk_client_worker_member_advance(client_worker *w, const char *missing);
 /* Cancels a step before the join; once the worker is canceled, a heartbeat. */
 void cnk_client_worker_member_cancel(client_worker *w);
+/* Returns true while an operation is under way. */
+bool cnk_client_worker_member_is_busy(const client_worker *w);
 
 #endif

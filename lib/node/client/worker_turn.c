@@ -162,8 +162,8 @@ static void turn(client_worker *w) {
     if (w->takes.user) next_ns = earlier(next_ns, cnk_client_takes_advance(w, w->member.assigned && !missing, now));
     const bool looks = polls && !late && may_fetch(w);
     next_ns = earlier(next_ns, cnk_client_sources_advance(w, looks));
-    const bool may_end =
-        w->closed && w->member.step == STEP_NONE && !cnk_client_sources_are_busy(w) && !w->poll.lease && !w->due.op;
+    const bool may_end = w->closed && !cnk_client_worker_member_is_busy(w) && !cnk_client_sources_are_busy(w) &&
+                         !w->poll.lease && !w->due.op;
     pthread_mutex_lock(&w->mutex);
     const uint64_t unsettled = cnk_client_leases_sweep(w);
     w->ended = may_end && unsettled == UINT64_MAX && !w->waking;
@@ -202,6 +202,7 @@ void cnk_client_worker_start(client_worker *w) {
     snprintf(w->member.host, sizeof w->member.host, "/node-%u", (unsigned)w->rt->identity.node_id);
     w->holder =
         cnk_broker_share_holder(w->group, cnk_text_of(w->member.id), w->context.principal, cnk_load_be64(entropy));
+    w->member.preparing = w->member.beating = w->due.task = cnk_service_task_inner(w->shard->broker);
     w->turn.run = on_wake;
     atomic_fetch_add(&w->refs, 1);
     atomic_fetch_add(&w->rt->calls_open, 1);
