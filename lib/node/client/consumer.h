@@ -127,7 +127,8 @@ struct chronik_consumer {
     client_slot **parts; /* of the fetch, or of `ask` */
     client_member member;
     cnk_list commits; /* in a cluster; the first is under way (E7) */
-    struct {          /* of offsets, in a cluster */
+    bool is_starting_commits;
+    struct { /* of offsets, in a cluster */
         client_outage outage;
         uint64_t asked_ns;
         uint64_t again_ns; /* until then, polls read the partitions whose positions are known */

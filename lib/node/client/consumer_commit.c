@@ -14,8 +14,10 @@
 #include "node/client/worker_turn.h"
 #include "node/runtime/runtime.h"
 
+static void start_waiting(chronik_consumer *c);
+
 static void answer(client_call *call) {
-    cnk_group_call *op = &call->u.commit;
+    cnk_group_call *op = call->u.group;
     int error = op->call.head.error;
     for (size_t i = 0; i < op->call.topic_count; i++) {
         const int own = op->call.topics[i].offsets[0].error;
@@ -28,59 +30,63 @@ static void answer(client_call *call) {
     cnk_call_answer(call, error, NULL);
 }
 
-/* False: it is answered already. */
-static bool start(client_call *call) {
-    cnk_client_commit_drop_deleted(call, &call->u.commit.call);
-    const int rc = call->row_count > 0 ? cnk_broker_group(call->shard->broker, &call->u.commit) : CNK_DONE;
-    if (rc < 0) call->u.commit.call.head.error = rc;
-    if (rc != CNK_PENDING) answer(call);
-    return rc == CNK_PENDING;
-}
-
-/* The commit that waits for this one; NULL: none. */
-static client_call *next_of(const client_call *call) {
-    const cnk_list *link = &call->commit_link;
-    const bool any = cnk_list_linked(link) && link->next != &call->consumer->commits;
-    return any ? CNK_CONTAINER(link->next, client_call, commit_link) : NULL;
-}
-
-static void cancel(client_call *call) { cnk_broker_group_cancel(&call->u.commit); }
-
-static void cancel_waiting(client_call *call) {
-    call->u.commit.call.head.error = CHRONIK_ECANCELED;
+static void committed(cnk_service_task *task) {
+    client_call *call = cnk_call_of_task(task);
+    chronik_consumer *c = call->consumer;
+    const bool has_next = cnk_list_linked(&call->commit_link) && call->commit_link.next != &c->commits;
+    const bool goes_on = has_next && !call->canceled; /* a stop cancels them all */
     answer(call);
+    if (goes_on) start_waiting(c);
 }
 
-static void committed(cnk_group_call *op) {
-    client_call *call = op->arg;
-    client_call *next = call->canceled ? NULL : next_of(call); /* a stop cancels them all */
-    answer(call);
-    while ((call = next) != NULL) {
-        next = next_of(call);
-        call->cancel = cancel;
-        if (start(call)) return;
+static void start(client_call *call) {
+    cnk_client_commit_drop_deleted(call, &call->u.group->call);
+    if (call->row_count > 0)
+        cnk_service_group(&call->u.task, call->u.group, committed);
+    else
+        committed(&call->u.task);
+}
+
+/* Thousands of commits may end at once, so a loop starts them, and their steps do not nest. */
+static void start_waiting(chronik_consumer *c) {
+    if (c->is_starting_commits) return;
+
+    cnk_client_consumer_ref(c); /* the last commit may be the last that holds it */
+    c->is_starting_commits = true;
+    while (!cnk_list_empty(&c->commits)) {
+        client_call *first = CNK_CONTAINER(c->commits.next, client_call, commit_link);
+        if (cnk_service_task_is_busy(&first->u.task)) break;
+        start(first);
+    }
+    c->is_starting_commits = false;
+    cnk_client_consumer_unref(c);
+}
+
+static void cancel(client_call *call) {
+    if (cnk_service_task_is_busy(&call->u.task)) {
+        cnk_service_task_cancel(&call->u.task);
+    } else { /* it waits for an earlier commit */
+        call->u.group->call.head.error = CHRONIK_ECANCELED;
+        answer(call);
     }
 }
 
 static void run(chronik_post *post) {
     client_call *call = CNK_CONTAINER(post, client_call, post);
-    cnk_group_call *op = &call->u.commit;
     if (!cnk_call_begin(call)) return;
-    if (op->call.topic_count == 0) {
+    if (call->u.group->call.topic_count == 0) {
         cnk_call_answer(call, 0, NULL);
         return;
     }
     chronik_consumer *c = call->consumer;
     const bool waits = !cnk_list_empty(&c->commits);
+    call->u.task = cnk_service_task_inner(call->shard->broker);
     cnk_list_init(&call->commit_link);
     if (cnk_client_consumer_in_cluster(c)) {
         call->context.deadline_ns = cnk_client_consumer_now(c) + CALL_TIMEOUT_MS * UINT64_C(1000000);
         cnk_list_push_back(&c->commits, &call->commit_link);
     }
-    if (waits)
-        call->cancel = cancel_waiting;
-    else
-        (void)start(call);
+    if (!waits) start(call);
 }
 
 static void commit_free(client_call *call) { cnk_client_consumer_unref(call->consumer); }
@@ -152,14 +158,20 @@ int chronik_consumer_commit(chronik_consumer *c, chronik_queue *queue, void *opa
         return cnk_call_refuse(call, CHRONIK_ETXNSTATE,
                                "the consumer's producer has an open transaction, and an abort could not undo this "
                                "commit. Commit the producer instead: that stores the offsets");
+    call->u.group = cnk_arena_alloc(&call->arena, sizeof *call->u.group);
+    if (!call->u.group) {
+        cnk_call_free(call);
+        return CHRONIK_ENOMEM;
+    }
+
     cnk_client_consumer_ref(c);
     call->consumer = c;
     call->shard = c->shard;
     call->cancel = cancel;
     call->free = commit_free;
-    call->u.commit = (cnk_group_call){.context = &call->context, .partition = -1, .done = committed, .arg = call};
+    *call->u.group = (cnk_group_call){.context = &call->context, .partition = -1};
     pthread_mutex_lock(&c->mutex);
-    rc = cnk_client_commit_fill(c, call, &call->u.commit.call);
+    rc = cnk_client_commit_fill(c, call, &call->u.group->call);
     pthread_mutex_unlock(&c->mutex);
     if (!rc) return cnk_call_send(call, run);
     cnk_call_free(call);
