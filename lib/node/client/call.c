@@ -20,7 +20,6 @@
 #include "node/runtime/queue.h"
 #include "node/runtime/runtime.h"
 #include "node/runtime/state.h"
-#include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/map.h"
 #include "platform/base/mem.h"
@@ -155,22 +154,21 @@ int cnk_call_send(client_call *call, void (*run)(chronik_post *post)) {
     return 0;
 }
 
-static void cancel_task(client_call *call) { cnk_service_task_cancel(&call->u.task); }
+static void cancel_task(client_call *call) { cnk_service_task_cancel(&call->task); }
 
 cnk_service_task *cnk_call_task_init(client_call *call) {
-    CNK_ASSERT(call->event.type != CHRONIK_EVENT_COMMITTED); /* u.commit overlaps the task */
-    call->u.task = cnk_service_task_inner(call->shard->broker);
+    call->task = cnk_service_task_inner(call->shard->broker);
     call->cancel = cancel_task;
-    return &call->u.task;
+    return &call->task;
 }
 
 static void run_first_step(chronik_post *post) {
     client_call *call = CNK_CONTAINER(post, client_call, post);
-    if (cnk_call_begin(call)) call->u.first_step(cnk_call_task_init(call));
+    if (cnk_call_begin(call)) call->first_step(cnk_call_task_init(call));
 }
 
 int cnk_call_start(client_call *call, cnk_service_step *first) {
-    call->u.first_step = first;
+    call->first_step = first;
     return cnk_call_send(call, run_first_step);
 }
 

@@ -89,89 +89,82 @@ typedef struct client_call {
     size_t missing;                                  /* for chronik_event_missing */
     char topic_id[CNK_UUID_TEXT_SIZE];               /* for chronik_event_topic_id; "": none */
     uint32_t patience_ms;                            /* of each step of a description; 0: the default */
+    cnk_service_task task;                           /* see cnk_call_task_init */
+    cnk_service_step *first_step;
+    /* Keep each member small, since every produce and fetch zeroes a whole call. */
     union {
-        /* A commit is the largest member. It overlaps the task, since each produce and fetch zeroes a whole call. */
-        cnk_group_call commit;
         struct {
-            cnk_service_task task; /* see cnk_call_task_init */
-            cnk_service_step *first_step;
-            union {
-                struct {
-                    cnk_create_topics op;
-                    cnk_create_topic topic;
-                } create;
-                struct {
-                    cnk_delete_topics op;
-                    cnk_delete_topic topic;
-                } delete_;
-                struct {
-                    cnk_alter_configs configs;
-                    cnk_alter_topic settings;
-                    cnk_create_partitions partitions;
-                    cnk_grow_topic growth;
-                    int step;
-                } alter;
-                struct {
-                    cnk_list_offsets op;
-                    bool all; /* all topics are described */
-                } describe;
-                struct {
-                    cnk_produce op;
-                    cnk_produce_part part;
-                    cnk_writer batch; /* the records, encoded; empty where the caller lends a batch */
-                } produce;
-                struct {
-                    cnk_produce op;
-                    cnk_ensure_topic create;
-                    struct keyed_record *records;
-                    size_t record_count;
-                    cnk_writer *batches;     /* one for each part */
-                    uint32_t turn;           /* for records without a key */
-                    int32_t first_partition; /* of the first record */
-                    uint64_t unique;         /* the idempotency key; 0: none */
-                    bool created;
-                    /* may run when all batches are in the log, before their sync */
-                    void (*appended)(struct client_call *call);
-                } keyed;
-                struct {
-                    cnk_list_offsets op;
-                    cnk_list_offsets_part part;
-                    int64_t wanted;
-                } find;
-                struct {
-                    cnk_list_offsets list; /* for offsets that are no numbers */
-                    cnk_fetch op;
-                    cnk_fetch_part part;
-                    struct iovec rest; /* the part's slice, where earlier polls have delivered the start of an answer */
-                    bool begun;
-                    int64_t wanted, limit;    /* the first offset that was asked for; none from there on */
-                    cnk_log_batch_reader got; /* what the event has of it */
-                } fetch;
-                struct {
-                    void *owner;
-                    struct client_table *table; /* of ROWS */
-                    const client_hit *hits;     /* those that the host has not read yet */
-                    size_t hit_count;
-                    size_t arena_bytes; /* that are charged already */
-                    cnk_log_batch_reader reader;
-                } request;
-                cnk_alter_acls acls;
-                cnk_writer stats;
-                struct chronik_machine *machine;
-                cnk_group_list groups;
-                cnk_group_call *group;         /* in the arena */
-                struct {                       /* a producer's commit or abort */
-                    cnk_group_request offsets; /* of its consumer */
-                    /* the topics from which the transaction has taken records, without offsets */
-                    cnk_coord_topic *read;
-                    size_t read_count;
-                    bool revoked;              /* the offsets lack records that the program has taken */
-                    int send_error;            /* of a send that has not reached the shard */
-                    int64_t position, next_id; /* next: of the producer, once the transaction has ended */
-                    int16_t next_epoch;
-                } txn;
-            };
-        };
+            cnk_create_topics op;
+            cnk_create_topic topic;
+        } create;
+        struct {
+            cnk_delete_topics op;
+            cnk_delete_topic topic;
+        } delete_;
+        struct {
+            cnk_alter_configs configs;
+            cnk_alter_topic settings;
+            cnk_create_partitions partitions;
+            cnk_grow_topic growth;
+            int step;
+        } alter;
+        struct {
+            cnk_list_offsets op;
+            bool all; /* all topics are described */
+        } describe;
+        struct {
+            cnk_produce op;
+            cnk_produce_part part;
+            cnk_writer batch; /* the records, encoded; empty where the caller lends a batch */
+        } produce;
+        struct {
+            cnk_produce op;
+            cnk_ensure_topic create;
+            struct keyed_record *records;
+            size_t record_count;
+            cnk_writer *batches;     /* one for each part */
+            uint32_t turn;           /* for records without a key */
+            int32_t first_partition; /* of the first record */
+            uint64_t unique;         /* the idempotency key; 0: none */
+            bool created;
+            void (*appended)(struct client_call *call); /* may run when all batches are in the log, before their sync */
+        } keyed;
+        struct {
+            cnk_list_offsets op;
+            cnk_list_offsets_part part;
+            int64_t wanted;
+        } find;
+        struct {
+            cnk_list_offsets list; /* for offsets that are no numbers */
+            cnk_fetch op;
+            cnk_fetch_part part;
+            struct iovec rest; /* the part's slice, where earlier polls have delivered the start of an answer */
+            bool begun;
+            int64_t wanted, limit;    /* the first offset that was asked for; none from there on */
+            cnk_log_batch_reader got; /* what the event has of it */
+        } fetch;
+        struct {
+            void *owner;
+            struct client_table *table; /* of ROWS */
+            const client_hit *hits;     /* those that the host has not read yet */
+            size_t hit_count;
+            size_t arena_bytes; /* that are charged already */
+            cnk_log_batch_reader reader;
+        } request;
+        cnk_alter_acls acls;
+        cnk_writer stats;
+        struct chronik_machine *machine;
+        cnk_group_list groups;
+        cnk_group_call *group;         /* in the arena */
+        struct {                       /* a producer's commit or abort */
+            cnk_group_request offsets; /* of its consumer */
+            cnk_coord_topic *read;     /* the topics from which the transaction has taken records, without offsets */
+            size_t read_count;
+            bool revoked;              /* the offsets lack records that the program has taken */
+            int send_error;            /* of a send that has not reached the shard */
+            int64_t position, next_id; /* next: of the producer, once the transaction has ended */
+            int16_t next_epoch;
+        } txn;
     } u;
     char topic[];
 } client_call;
@@ -182,7 +175,7 @@ static inline client_call *cnk_call_of(const chronik_event *event) {
 }
 
 /* Returns the call that has this task. */
-static inline client_call *cnk_call_of_task(cnk_service_task *task) { return CNK_CONTAINER(task, client_call, u.task); }
+static inline client_call *cnk_call_of_task(cnk_service_task *task) { return CNK_CONTAINER(task, client_call, task); }
 
 /* Returns what ties an event to its original in a shared directory's server, or NULL. */
 static inline struct cnk_event_copy *cnk_event_copy_of(const chronik_event *event) {

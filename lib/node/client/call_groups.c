@@ -196,7 +196,7 @@ static void all_listed(cnk_service_task *task) {
 
 static void list_all(client_call *call) {
     cnk_client_description_step(call);
-    cnk_service_list_groups(&call->u.task, &call->context, &call->arena, &call->u.groups, all_listed);
+    cnk_service_list_groups(&call->task, &call->context, &call->arena, &call->u.groups, all_listed);
 }
 
 static void describe(client_call *call) {
@@ -212,7 +212,7 @@ static void describe(client_call *call) {
     op->call.version = 7;
     op->call.generation = -1;
     cnk_client_description_step(call);
-    cnk_service_group(&call->u.task, op, described);
+    cnk_service_group(&call->task, op, described);
 }
 
 static void run(cnk_service_task *task) {

@@ -42,9 +42,9 @@ static void committed(cnk_service_task *task) {
 static void start(client_call *call) {
     cnk_client_commit_drop_deleted(call, &call->u.group->call);
     if (call->row_count > 0)
-        cnk_service_group(&call->u.task, call->u.group, committed);
+        cnk_service_group(&call->task, call->u.group, committed);
     else
-        committed(&call->u.task);
+        committed(&call->task);
 }
 
 /* Thousands of commits may end at once, so a loop starts them, and their steps do not nest. */
@@ -55,7 +55,7 @@ static void start_waiting(chronik_consumer *c) {
     c->is_starting_commits = true;
     while (!cnk_list_empty(&c->commits)) {
         client_call *first = CNK_CONTAINER(c->commits.next, client_call, commit_link);
-        if (cnk_service_task_is_busy(&first->u.task)) break;
+        if (cnk_service_task_is_busy(&first->task)) break;
         start(first);
     }
     c->is_starting_commits = false;
@@ -63,8 +63,8 @@ static void start_waiting(chronik_consumer *c) {
 }
 
 static void cancel(client_call *call) {
-    if (cnk_service_task_is_busy(&call->u.task)) {
-        cnk_service_task_cancel(&call->u.task);
+    if (cnk_service_task_is_busy(&call->task)) {
+        cnk_service_task_cancel(&call->task);
     } else { /* it waits for an earlier commit */
         call->u.group->call.head.error = CHRONIK_ECANCELED;
         answer(call);
@@ -80,7 +80,7 @@ static void run(chronik_post *post) {
     }
     chronik_consumer *c = call->consumer;
     const bool waits = !cnk_list_empty(&c->commits);
-    call->u.task = cnk_service_task_inner(call->shard->broker);
+    call->task = cnk_service_task_inner(call->shard->broker);
     cnk_list_init(&call->commit_link);
     if (cnk_client_consumer_in_cluster(c)) {
         call->context.deadline_ns = cnk_client_consumer_now(c) + CALL_TIMEOUT_MS * UINT64_C(1000000);
