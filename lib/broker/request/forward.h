@@ -11,6 +11,7 @@
 #ifndef CNK_REQUEST_FORWARD_H
 #define CNK_REQUEST_FORWARD_H
 
+#include "broker/request/forward_call.h"
 #include "broker/request/forward_codec.h"
 #include "broker/shard/shard.h"
 
@@ -36,7 +37,6 @@ typedef enum cnk_forward_kind {
     CNK_FORWARD_KINDS
 } cnk_forward_kind;
 
-typedef struct cnk_forward cnk_forward;
 typedef struct cnk_forwarded cnk_forwarded;
 
 /* An operation (E2). Both tables describe one struct of the row's choice, its `args`. Each end has such a struct. */
@@ -76,31 +76,6 @@ static inline bool cnk_request_forwards(const cnk_shard *shard, const cnk_contex
 }
 
 /* ---- the caller's end ------------------------------------------------------------------------------------------- */
-
-struct cnk_forward {
-    /* asked; all of it is borrowed until `done` */
-    const cnk_forward_row *row;
-    const cnk_context *context;
-    /* The topic and the partition. Each try looks them up, and sets `stream` and `leader`, the node that it asks. */
-    cnk_route *route;
-    const void *question;        /* args; each try encodes row->asked */
-    void *answer;                /* args, for row->answered; may be the question if the tables share no member */
-    const struct iovec *payload; /* records, sent without a copy; they count against the link's limit (E5) */
-    size_t payload_count;
-    /* For so long, a try that the leader refuses to start (E2) is sent again, even if the row does not repeat. */
-    uint32_t refusals_ms;
-    uint64_t deadline_ns;            /* 0: the context's, or else CNK_FORWARD_TIMEOUT_MS from now */
-    void (*done)(cnk_forward *call); /* once, never from inside a function of this header */
-    /* answered */
-    int error;
-    int cause;      /* of the last failed try: ECLOSED, the leader's retriable answer, …; 0: none has failed */
-    bool answered;  /* the error is the operation's own, and `answer` is filled in; its memory lasts until `_end` */
-    bool uncertain; /* a try was sent and got no answer, so the operation may have run */
-    struct iovec ret_payload; /* the answer's records, until `_end` */
-    cnk_arena arena;          /* the answer's texts and arrays */
-    /* forward.c's */
-    struct cnk_forward_state *state;
-};
 
 /* Starts the call. Returns 0, and `done` follows; or ENOMEM or ESHUTDOWN, and nothing has begun. The first try leaves
  * inside this function, so calls to one partition arrive in order. If this node leads, the row serves the try here,

@@ -2,8 +2,9 @@
 #ifndef CNK_SCHEDULE_OP_SCHEDULE_H
 #define CNK_SCHEDULE_OP_SCHEDULE_H
 
-#include "broker/request/forward.h"
+#include "broker/request/forward_call.h"
 #include "broker/service/task.h"
+#include "broker/shard/rights.h"
 
 enum { CNK_SCHEDULE_LIST_MAX = 100, CNK_SCHEDULE_WHY_BYTES = 480 };
 #define CNK_SCHEDULE_RESTORABLE_WHY                                                                                    \

@@ -6,6 +6,7 @@
 #ifndef CNK_SCHEDULE_RUNNER_H
 #define CNK_SCHEDULE_RUNNER_H
 
+#include "broker/request/forward.h"
 #include "broker/schedule/op_schedule.h"
 #include "broker/schedule/opened.h"
 #include "broker/schedule/state.h"

@@ -5,8 +5,6 @@
 
 #include "broker/shard/shard.h"
 
-#define CNK_TOOL_PRINCIPAL "Host:tool" /* has all rights. No login gives it, since those begin with "User:" */
-
 /* Returns whether a tool has opened the broker. */
 static inline bool cnk_broker_only_looks(const cnk_broker *broker) { return broker->options.only_looks; }
 

@@ -1,5 +1,4 @@
-/* Sends signals and tours between the shards of a cluster's node. All loops run until the last shard has stopped, so a
- * tour always comes back. */
+/* Sends signals between the shards of a cluster's node. op_shard.h has the tours. */
 #ifndef CNK_SHARD_MESSAGES_H
 #define CNK_SHARD_MESSAGES_H
 
@@ -18,18 +17,5 @@ typedef enum cnk_signal {
 void cnk_shard_signal(cnk_shard *to, cnk_signal signal);
 /* Sends a signal to all shards but `from`. */
 void cnk_shard_signal_others(const cnk_shard *from, cnk_signal signal);
-
-/* A tour visits shards one after the other, and comes back. Tours with the same route keep their order. */
-typedef struct cnk_tour {
-    void (*visit)(struct cnk_tour *tour, cnk_shard *shard); /* on that shard's thread; it may be stopping */
-    void (*done)(struct cnk_tour *tour);                    /* at home. NULL: the tour is given to cnk_free */
-    /* messages.c's */
-    cnk_shard *home;
-    size_t at, end;
-    chronik_post post;
-} cnk_tour;
-
-/* Visits the shards from `first` to before `end`. `home` must not be stopping; its stop waits for the tour. */
-void cnk_shard_tour(cnk_shard *home, cnk_tour *tour, size_t first, size_t end);
 
 #endif

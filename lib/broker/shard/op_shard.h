@@ -6,6 +6,8 @@
 #include "broker/shard/context.h"
 #include "replication/meta/limit.h"
 
+#define CNK_TOOL_PRINCIPAL "Host:tool" /* has all rights. No login gives it, since those begin with "User:" */
+
 /* Returns the loop that runs the shard. Any thread. */
 const chronik_loop *cnk_shard_loop(const cnk_shard *shard);
 /* Returns the shard's number, from 0. Any thread. */
@@ -19,6 +21,28 @@ struct cnk_stages *cnk_shard_stages(const cnk_shard *shard);
 /* Notes, on the shard's thread, that much memory has been freed, here or by somebody else in the process. After five
  * seconds without traffic the allocator gives it back to the system. */
 void cnk_shard_memory_freed(cnk_shard *shard);
+
+/* Returns the time of the shard's loop. */
+uint64_t cnk_shard_now_ns(const cnk_shard *shard);
+/* Returns the Unix time of the shard's loop. */
+int64_t cnk_shard_wall_ms(const cnk_shard *shard);
+/* Makes the shard's stop wait for the release. Any thread. */
+void cnk_shard_hold(cnk_shard *shard);
+/* Ends such a hold. */
+void cnk_shard_release(cnk_shard *shard);
+
+/* A tour visits shards one after the other, and comes back. Tours with the same route keep their order. */
+typedef struct cnk_tour {
+    void (*visit)(struct cnk_tour *tour, cnk_shard *shard); /* on that shard's thread; it may be stopping */
+    void (*done)(struct cnk_tour *tour);                    /* at home. NULL: the tour is given to cnk_free */
+    /* messages.c's */
+    cnk_shard *home;
+    size_t at, end;
+    chronik_post post;
+} cnk_tour;
+
+/* Visits the shards from `first` to before `end`. `home` must not be stopping; its stop waits for the tour. */
+void cnk_shard_tour(cnk_shard *home, cnk_tour *tour, size_t first, size_t end);
 
 /* Returns the hooks of testing/hooks.h, or NULL unless the controls for tests are on. */
 const struct cnk_test_hooks *cnk_shard_test_hooks(const cnk_shard *shard);

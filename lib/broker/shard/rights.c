@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "broker/shard/look.h"
 #include "broker/shard/op_peers.h"
 #include "broker/shard/op_shard.h"
 #include "broker/shard/shard.h"

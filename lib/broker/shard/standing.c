@@ -5,7 +5,6 @@
  * allow.everyone.if.no.acl.found. */
 #include "broker/shard/standing.h"
 
-#include "broker/shard/look.h"
 #include "broker/shard/op_peers.h"
 #include "broker/shard/shard.h"
 

@@ -18,7 +18,7 @@ typedef struct asking { /* in the call's arena */
 static asking *asking_of(cnk_service_task *task) { return cnk_call_of_task(task)->u.request.owner; }
 
 static bool is_restorable(const client_call *call) {
-    const cnk_meta_image *image = call->shard->broker->image;
+    const cnk_meta_image *image = cnk_shard_image(call->shard->broker);
 
     for (size_t i = 0; i < image->deleted_count; i++) {
         const cnk_meta_topic *topic = image->by_deletion[i];
@@ -138,7 +138,7 @@ static void name_topic(chronik_post *post) {
     const char *after = call->u.request.owner;
     if (!cnk_call_begin(call)) return;
 
-    const cnk_meta_image *image = call->shard->broker->image;
+    const cnk_meta_image *image = cnk_shard_image(call->shard->broker);
     const cnk_text target = cnk_text_of(call->topic);
     const cnk_meta_topic *topic = cnk_meta_schedule_restorable(image, target, (cnk_text){0});
     call->event.a = topic ? CNK_SCHEDULE_RESTORABLE : 0;

@@ -24,7 +24,7 @@ static bool feeds(const client_worker *w, const cnk_meta_topic *topic) {
 }
 
 static const cnk_meta_topic *next_topic(const client_worker *w) {
-    const cnk_meta_image *image = w->shard->broker->image;
+    const cnk_meta_image *image = cnk_shard_image(w->shard->broker);
     if (image->features[CNK_FEATURE_SCHEDULE] == 0) return NULL;
 
     for (size_t i = 0; i < image->topic_count; i++)

@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "broker/core/broker.h"
-#include "broker/core/look.h"
 #include "broker/kafka/receive.h"
 #include "platform/base/mem.h"
 #include "platform/http/server.h"

@@ -3,7 +3,6 @@
 
 #include <chronik/kafka.h>
 
-#include "broker/core/look.h"
 #include "node/runtime/state.h"
 #include "node/transport/transport.h"
 #include "platform/http/server.h"
