@@ -2,7 +2,7 @@
 #ifndef SIM_LINK_H
 #define SIM_LINK_H
 
-#include "broker/request/link_partition.h"
+#include "broker/request/link_events.h"
 #include "links/link/status.h"
 #include "sim/link_net.h"
 #include "sim/undo.h"

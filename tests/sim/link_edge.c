@@ -168,7 +168,9 @@ void link_edge_allow_doubles(const sim *t) {
 static bool is_sent(const sim *t) {
     for (int32_t i = 0; t && i < PARTITIONS; i++) {
         const cnk_partition *p = link_leader(t, LINK_READINGS, i);
-        if (p == NULL || !p->link.led || confirmed(t, i) != cnk_log_end(cnk_link_partition_log(p))) return false;
+        if (p == NULL || !cnk_link_partition_find(p->shard, p->stream) ||
+            confirmed(t, i) != cnk_log_end(cnk_link_partition_log(p)))
+            return false;
     }
     return t == NULL || link_edge.producers[t == link_world.clone].call.state == CALL_IDLE;
 }

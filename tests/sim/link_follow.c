@@ -67,7 +67,8 @@ static void play_empty_responses(sim *t) {
     write_singles(log, 5);
     cluster_steps(t, UINT64_C(5) * LINK_SECOND);
     const cnk_partition *p = link_leader(t, LINK_PLAIN, 0);
-    if (p && p->link.caught_up_ns + 3 * SIM_SECOND > cnk_shard_now_ns(p->shard))
+    const cnk_link_progress *progress = p ? cnk_link_partition_find(p->shard, p->stream) : NULL;
+    if (progress && progress->caught_up_ns + 3 * SIM_SECOND > cnk_shard_now_ns(p->shard))
         violation(t, "a copy that is behind counts as caught up");
     log->starved = false;
     finish(t);

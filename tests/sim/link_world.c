@@ -20,7 +20,7 @@ static void set_options(cnk_broker_options *o) {
 static void check_workers(sim *t, const node *n) {
     const cnk_partition *p;
     for (partition_walk it = {0}; alive(n) && (p = partition_next(n, &it)) != NULL;)
-        if (p->link.led && !(p->replica && cnk_replica_leads(p->replica)))
+        if (cnk_link_partition_find(p->shard, p->stream) && !(p->replica && cnk_replica_leads(p->replica)))
             violation(t, "node %d works for a partition that it does not lead", n->index + 1);
 }
 
@@ -29,7 +29,8 @@ static void refuse_appends(sim *t, const node *n) {
     const cnk_partition *p;
     for (partition_walk it = {0}; alive(n) && (p = partition_next(n, &it)) != NULL;) {
         int *code = p->replica ? &p->replica->refuse : NULL;
-        if (code && *code == 0 && p->link.led && !t->calm && chance(t, 1, REFUSAL_EVERY))
+        if (code && *code == 0 && cnk_link_partition_find(p->shard, p->stream) && !t->calm &&
+            chance(t, 1, REFUSAL_EVERY))
             *code = chance(t, 1, 2) ? CHRONIK_ENOSPC : CHRONIK_EAGAIN;
         else if (code && (*code == CHRONIK_ENOSPC || *code == CHRONIK_EAGAIN) &&
                  (t->calm || chance(t, 1, REFUSAL_STEPS)))

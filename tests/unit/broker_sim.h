@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "broker/core/broker.h"
-#include "broker/request/link_partition.h"
+#include "broker/request/link_events.h"
 #include "platform/base/mem.h"
 #include "platform/codec/codec.h"
 #include "refuse.h"

@@ -12,18 +12,21 @@
 static cnk_partition *led;
 static const char *forwarder;
 static int turns;
+static bool lacks_worker;
+static cnk_link_progress progress = {.source_end = -1};
 
-static void on_lead(void *arg, cnk_partition *p, const cnk_meta_topic *t) {
+static cnk_link_progress *on_lead(void *arg, const cnk_link_lead *lead) {
     (void)arg;
-    ck_assert(led == NULL && strcmp(cnk_meta_link_of(t), "a") == 0);
-    led = p;
+    ck_assert(led == NULL && strcmp(cnk_meta_link_of(lead->topic), "a") == 0);
+    if (lacks_worker) return NULL;
+    led = lead->partition;
+    return &progress;
 }
-static void on_resign(void *arg, cnk_partition *p) {
-    (void)arg;
-    ck_assert_ptr_eq(led, p);
+static void on_resign(cnk_link_progress *worker) {
+    ck_assert(led != NULL && worker == &progress);
     led = NULL;
 }
-static void on_moved(void *arg, cnk_partition *p) { (void)arg, (void)p, turns++; }
+static void on_moved(cnk_link_progress *worker) { (void)worker, turns++; }
 static const char *forwarder_of(void *arg, const char *name) { return (void)arg, (void)name, forwarder; }
 static const cnk_link_hooks hooks = {
     .lead = on_lead, .resign = on_resign, .moved = on_moved, .forwarder = forwarder_of};
@@ -32,6 +35,7 @@ static const cnk_context as_link = {.link = true};
 static void setup(void) {
     world_new();
     forwarder = NULL;
+    lacks_worker = false;
     partition_count = w.options.offsets_partitions = 1;
     w.seal_after_ms = 60000;
     w.options.groups.offsets_retention_ms = HOUR;
@@ -367,6 +371,43 @@ START_TEST(test_a_refused_append_gets_another_turn) {
 }
 END_TEST
 
+START_TEST(test_a_link_without_memory_is_asked_again) {
+    lacks_worker = true;
+    make_forwarded();
+    ck_assert_ptr_null(cnk_link_partition_find(shard(), meta()->partitions[0].stream));
+
+    lacks_worker = false;
+    settle();
+    ck_assert_ptr_eq(cnk_link_partition_find(shard(), meta()->partitions[0].stream), &progress);
+}
+END_TEST
+
+/* The partition loses its mark, and gets it again while memory is short. */
+static void run_mark_without_memory(void *arg) {
+    cnk_partition *p = cnk_shard_partition(shard(), meta()->partitions[0].stream);
+    const char *why = NULL;
+    (void)arg;
+    cnk_request_link_free(p);
+    cnk_mem_fail_at(0);
+    cnk_request_link_update(p);
+    cnk_mem_fail_at(-1);
+
+    lacks_worker = false;
+    cnk_request_link_moved(p);
+    ck_assert_ptr_null(led);
+    ck_assert_int_eq(cnk_request_link_admit(p, 1, &why), forwarder ? CHRONIK_ENOMEM : CHRONIK_EPOLICY);
+    ck_assert_int_eq(cnk_request_link_held(p), forwarder ? 0 : INT64_MAX);
+}
+
+START_TEST(test_a_mark_guards_without_memory) {
+    lacks_worker = true;
+    (_i ? make_forwarded : make_following)();
+    on_shard(run_mark_without_memory);
+    ck_assert_ptr_nonnull(led);
+    ck_assert_int_eq(put(-1), _i ? 0 : CHRONIK_EPOLICY);
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("broker_link");
     TCase *t = tcase_create("link");
@@ -382,6 +423,8 @@ int main(void) {
     tcase_add_loop_test(t, test_a_full_backlog_refuses, 0, 2);
     tcase_add_test(t, test_a_full_backlog_drops);
     tcase_add_test(t, test_a_refused_append_gets_another_turn);
+    tcase_add_test(t, test_a_link_without_memory_is_asked_again);
+    tcase_add_loop_test(t, test_a_mark_guards_without_memory, 0, 2);
     suite_add_tcase(s, t);
     SRunner *runner = srunner_create(s);
     srunner_run_all(runner, CK_ENV);

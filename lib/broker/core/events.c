@@ -90,6 +90,7 @@ static void report_expiry(void *shard, cnk_limit which, cnk_text id, const cnk_l
 }
 
 static void close_parts(cnk_shard *shard) {
+    cnk_request_link_close(shard);
     cnk_coord_shard_free(shard->coord_shard);
     cnk_housekeeping_clock_free(shard);
     cnk_housekeeping_expiry_log_free(shard);
@@ -136,7 +137,6 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                &shard->cold.streams,
                                &shard->produce.taken,
                                &shard->markers.later,
-                               &shard->link.retries,
                                &shard->schedule.schedulers,
                                &shard->cold.waiting};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) cnk_list_init(lists[i]);
@@ -179,6 +179,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                    .tick_ms = broker->options.tick_ms,
                                    .sleep_ticks = broker->options.sleep_ticks,
                                    .arg = shard};
+    if (rc == 0) rc = cnk_request_link_open(shard);
     if (rc == 0) rc = cnk_housekeeping_clock_new(shard);
     if (rc == 0) rc = cnk_housekeeping_expiry_log_new(shard);
     if (rc == 0) rc = cnk_housekeeping_retention_new(shard);

@@ -163,9 +163,6 @@ int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t num
     p->topic_id = topic->id;
     p->number = number;
     p->held.first = -1;
-    p->link.mark = topic->settings.link;
-    p->link.backlog_max = CNK_LINK_BACKLOG_BYTES;
-    p->link.source_end = -1;
     cnk_list_init(&p->produce.fifo);
     cnk_list_init(&p->produce.waiting);
     cnk_list_init(&p->produce.cut);
@@ -176,7 +173,9 @@ int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t num
     cnk_list_init(&p->watch.armed);
     cnk_list_init(&p->delete_records.waiting);
     p->expiry.round = shard->expiry.round; /* its first look is in the next one */
-    if (cnk_request_coordinator_new(p, topic) != 0 || cnk_map_put(&shard->partitions, p->stream, p) != 0) {
+    if (cnk_request_link_new(p, topic) != 0 || cnk_request_coordinator_new(p, topic) != 0 ||
+        cnk_map_put(&shard->partitions, p->stream, p) != 0) {
+        cnk_request_link_free(p);
         cnk_request_coordinator_free(p);
         cnk_free(p->up);
         cnk_free(p);
@@ -199,7 +198,7 @@ void cnk_partition_free(cnk_partition *p) {
     cnk_list_remove(&p->expiry.node);
     cnk_list_remove(&p->confirm.question.node);
     cnk_list_remove(&p->archive.again_node);
-    cnk_list_remove(&p->link.retry_node);
+    cnk_request_link_free(p);
     cnk_meta_leaders_unref(p->leaders);
     cnk_free(p->up);
     cnk_housekeeping_retention_unblock(p);
@@ -358,7 +357,7 @@ void cnk_partitions_moved(cnk_shard *shard) {
         cnk_fetch_moved(p);
         if (p->queues.count > 0) cnk_delivery_moved(p);
         if (p->scheduler) cnk_schedule_moved(p);
-        if (p->link.mark == CNK_TOPIC_UNLINKED) continue;
+        if (p->link == NULL) continue;
         cnk_request_link_moved(p);
         cnk_housekeeping_retention_check_backlog(p);
     }
@@ -567,7 +566,7 @@ static void on_committed(void *arg, cnk_replica *replica, uint64_t commit_index)
     cnk_delete_records_committed(p, commit_index);
     if (!cnk_list_linked(&p->moved_node)) cnk_list_push_back(&p->shard->moved, &p->moved_node);
     if (p->shard->broker->nodes && !(cnk_list_empty(&p->fetch.waiting) && cnk_list_empty(&p->watch.armed) &&
-                                     p->queues.count == 0 && !p->scheduler && p->link.mark == CNK_TOPIC_UNLINKED))
+                                     p->queues.count == 0 && !p->scheduler && !p->link))
         cnk_shard_flush(p->shard);
     cnk_produce_retry(p);
 }

@@ -228,7 +228,7 @@ void cnk_housekeeping_retention_changed(cnk_shard *shard, const cnk_meta_topic *
     cnk_housekeeping_retention_soon(shard);
 }
 
-static bool must_drop(const cnk_partition *p) { return p->link.drops && p->link.full && p->link.room == 0; }
+static bool must_drop(const cnk_partition *p) { return cnk_request_link_drop_limit(p) != UINT64_MAX; }
 
 void cnk_housekeeping_retention_check_backlog(cnk_partition *p) {
     if (!must_drop(p)) return;
@@ -475,8 +475,9 @@ static bool look(cnk_retention *r, cnk_partition *p) {
     if (is_under_way && !(changed && cnk_replica_is_blocked(p->replica))) return false;
 
     if (must_drop(p)) {
+        const uint64_t limit = cnk_request_link_drop_limit(p);
         r->purpose = SEARCH_DROP;
-        return search(r, p, topic, (cnk_log_keep){.bytes = p->link.backlog_max - p->link.backlog_max / STEPS});
+        return search(r, p, topic, (cnk_log_keep){.bytes = limit - limit / STEPS});
     }
 
     const int64_t bytes = plan.of[CNK_LIMIT_BYTES].rule;

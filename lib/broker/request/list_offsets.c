@@ -148,7 +148,7 @@ void cnk_list_offsets_retry(cnk_partition *p) {
 static void serve(cnk_shard *shard, cnk_partition *p, cnk_list_offsets_part *part) {
     const cnk_log *log = cnk_replica_log(p->replica);
     bool committed = part->op->read_committed;
-    if (p->link.mark != CNK_TOPIC_UNLINKED) cnk_request_link_describe(p, part);
+    if (p->link) cnk_request_link_describe(p, part);
     switch (part->timestamp) {
     case CNK_OFFSET_LATEST:
         if (!part->op->any_replica && cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) /* R7 */

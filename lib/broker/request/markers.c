@@ -358,7 +358,7 @@ static void write_marker(mark *m) {
         later(m);
         return;
     }
-    if ((p->link.mark != CNK_TOPIC_UNLINKED && spares_copy(p, m)) || spares_deleted(p, m)) return;
+    if ((p->link && spares_copy(p, m)) || spares_deleted(p, m)) return;
     const int rc = cnk_request_marker_propose(p, &m->all->marker, &place);
     m->index = place.index;
     if (rc == CHRONIK_EPRODUCEREPOCH &&

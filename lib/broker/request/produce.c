@@ -752,7 +752,7 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
         rc = check_conditions(p, part);
     else if (lacks_first_records(p, part))
         rc = CHRONIK_EOUTOFORDER;
-    if (rc == 0 && p->link.mark != CNK_TOPIC_UNLINKED) rc = check_link(p, part);
+    if (rc == 0 && p->link) rc = check_link(p, part);
     if (rc == 0 && p->schedules) rc = check_schedule(p, part);
     if (rc == 0 && p->has_commands) rc = skip_retired_offsets(p);
     if (rc == 0 && cnk_log_is_at_idempotence_limit(cnk_replica_log(p->replica))) rc = check_idempotence_limit(p, part);

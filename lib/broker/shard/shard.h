@@ -183,20 +183,8 @@ typedef struct cnk_partition {
         } in_vain; /* the last upload that found no record to take */
         cnk_list again_node;
     } archive;
-    struct {              /* request/link_partition.c */
-        uint8_t mark;     /* a cnk_topic_link; a promoted partition has none once its log says so */
-        bool led;         /* between the hooks `lead` and `resign` */
-        bool drops, full; /* at backlog_max; it was reached, and over half is still used */
-        uint32_t leaps;   /* that the promotion has appended in this term */
-        uint64_t backlog_max;
-        uint64_t room;          /* bytes that may come before the backlog is measured again */
-        cnk_list retry_node;    /* in shard->link.retries */
-        void *worker;           /* lib/links/link sets this and the next two; `resign` resets them */
-        uint64_t caught_up_ns;  /* the loop's clock when the copy last had all of the source; 0: never */
-        int64_t source_end;     /* the source's high watermark, as last heard; -1: unknown */
-        int64_t source_end_max; /* the highest that this replica has heard; it outlasts `resign` */
-    } link;
-    struct { /* hand_over.c */
+    struct cnk_linked *link; /* request/link_partition.c; NULL: it has no mark */
+    struct {                 /* hand_over.c */
         uint32_t pins;
         bool has_heir;
         uint64_t heir; /* a member; 0: any */
@@ -326,9 +314,7 @@ struct cnk_shard {
         bool going;
         cnk_deadline deadline;
     } expiry;
-    struct {
-        cnk_list retries; /* partitions whose append was refused */
-    } link;
+    struct cnk_link_turns *link;
     struct cnk_retention *retention;
     struct cnk_compactor *compactor;
     struct {

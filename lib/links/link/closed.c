@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/shard/rights.h"
 #include "links/link/discover_options.h"
 #include "links/link/follow_mark.h"
 #include "links/link/frame.h"
@@ -36,7 +35,7 @@ bool cnk_closed_needs_login(const cnk_link *link) {
 static bool is_proof(const cnk_meta_topic *t) { return !cnk_meta_topic_config(t, FOLLOW_MARK_UNPROVEN); }
 
 static bool has_earlier_mirror(const cnk_link *link) {
-    const cnk_meta_image *image = link->shard->image;
+    const cnk_meta_image *image = cnk_shard_image(link->shard);
     if (cnk_compare_is_accepted(link, "acls", "source")) return false;
 
     for (size_t i = 0; i < image->topic_count; i++)
@@ -46,7 +45,7 @@ static bool has_earlier_mirror(const cnk_link *link) {
 }
 
 bool cnk_closed_source_is_emptied(const cnk_link *link) {
-    const cnk_meta_image *image = link->shard->image;
+    const cnk_meta_image *image = cnk_shard_image(link->shard);
 
     for (size_t i = 0; i < image->topic_count; i++) {
         const cnk_meta_topic *t = image->by_name[i];
@@ -61,7 +60,7 @@ static bool is_due(const cnk_sync_acl *a) { return a->is_changed && !a->is_froze
 
 /* Returns whether the round deletes a denial, or the last ACL where that opens the topic. */
 static bool is_about_to_open(const cnk_sync *s, const char *topic, const cnk_sync_acl *acls, size_t count) {
-    const cnk_authorizer *authorizer = s->link->shard->broker->options.authorizer;
+    const cnk_authorizer *authorizer = s->link->broker_options->authorizer;
     bool loses_any = false, keeps_any = false;
 
     for (const cnk_sync_acl *a = acls; a && a < acls + count; a++) {

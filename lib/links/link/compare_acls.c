@@ -7,7 +7,6 @@
  * Owner: shard 0. */
 #include <stdio.h>
 
-#include "broker/shard/rights.h"
 #include "links/link/closed.h"
 #include "links/link/sync_acls.h"
 #include "links/link/sync_round.h"
@@ -215,7 +214,7 @@ static void list_differences(const both_sides *b) {
 }
 
 static int compare_lists(cnk_sync *s, const cnk_describe_acls_response *response, bool is_open) {
-    both_sides b = {.sync = s, .ours = s->link->shard->image->acls, .is_open = is_open};
+    both_sides b = {.sync = s, .ours = cnk_shard_image(s->link->shard)->acls, .is_open = is_open};
     size_t count = 0;
     b.different = cnk_sync_acls_list(s->link, response, &s->arena, &count);
     b.theirs = cnk_arena_alloc(&s->arena, sizeof *b.theirs + count * sizeof(cnk_meta_acl *));
@@ -294,7 +293,7 @@ static void list_closed(cnk_sync *s) {
 }
 
 static void compare(cnk_sync *s, const cnk_describe_acls_response *response) {
-    const cnk_authorizer *authorizer = s->link->shard->broker->options.authorizer;
+    const cnk_authorizer *authorizer = s->link->broker_options->authorizer;
     const bool has_acls =
         response->resources.count > 0 || response->error_code == CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED;
 

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/shard/configs.h"
 #include "links/link/discover_options.h"
 #include "links/link/sync_round.h"
 #include "platform/base/ascii.h"

@@ -464,7 +464,8 @@ static bool lacks_frozen_denial(discovery *d, const char *topic, const cnk_sync_
         cnk_acl request = a->acl;
         request.name = cnk_text_of(topic);
         request.pattern = CNK_PATTERN_LITERAL;
-        if (!cnk_sync_acl_covers(&a->acl, topic) || cnk_meta_acls_deny(d->link->shard->image->acls, &request)) continue;
+        if (!cnk_sync_acl_covers(&a->acl, topic) || cnk_meta_acls_deny(cnk_shard_image(d->link->shard)->acls, &request))
+            continue;
 
         char buffer[CNK_ACL_TEXT_BYTES];
         const cnk_text text = cnk_meta_acl_text(&request, buffer);

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/shard/configs.h"
 #include "links/link/frozen_acls.h"
 #include "platform/base/ascii.h"
 #include "platform/base/json_writer.h"
@@ -120,7 +119,7 @@ static bool may_schedule(const cnk_link *link, const cnk_meta_topic *copy, const
 
 /* A standby's drill is forced, and must not change what the standby keeps. */
 static bool has_moved_topic(const cnk_link *link) {
-    const cnk_meta_image *image = link->shard->image;
+    const cnk_meta_image *image = cnk_shard_image(link->shard);
     for (size_t i = 0; i < image->topic_count; i++)
         if (cnk_frozen_acls_is_promoted(link, image->by_name[i]) && !cnk_meta_promotion_of(image->by_name[i]).forced)
             return true;
@@ -187,7 +186,7 @@ static bool is_managed(const cnk_link *link, const cnk_meta_topic *copy, const s
 
 void cnk_discover_put_managed(const cnk_link *link, const char *topic, cnk_writer *json) {
     const cnk_link_settings *s = &link->settings;
-    const cnk_meta_topic *copy = cnk_meta_topic_by_name(link->shard->image, topic, strlen(topic));
+    const cnk_meta_topic *copy = cnk_meta_topic_by_name(cnk_shard_image(link->shard), topic, strlen(topic));
     if (!copy || copy->settings.link != CNK_TOPIC_FOLLOWING || strcmp(cnk_meta_link_of(copy), link->name) != 0) return;
     if (!cnk_follow_mark_is_matched(topic, s)) return;
 

@@ -42,7 +42,7 @@ static size_t count_missing_topics(const cnk_link *link) {
         const bool is_wanted = cnk_link_matches(link->settings.follow, name) || cnk_compare_is_left_out(link, name);
         if (!is_wanted || cnk_compare_is_accepted(link, "topic", name)) continue;
 
-        const cnk_meta_topic *copy = cnk_meta_topic_by_name(link->shard->image, name, strlen(name));
+        const cnk_meta_topic *copy = cnk_meta_topic_by_name(cnk_shard_image(link->shard), name, strlen(name));
         if (copy && cnk_discover_is_copy(link, copy, &source->id))
             count += copy->settings.link == CNK_TOPIC_FOLLOWING && copy->partition_count < source->partitions;
         else

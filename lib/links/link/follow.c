@@ -183,7 +183,7 @@ static int start(cnk_link_worker *w) {
     int rc = CHRONIK_ENOMEM;
     if (f) {
         *f = (follower){.worker = w, .source = s, .phase = FOLLOW_HALTED};
-        f->name.partition = f->id.partition = w->partition->number;
+        f->name.partition = f->id.partition = w->number;
         snprintf(f->name.topic, sizeof f->name.topic, "%s", w->topic);
         f->id.topic = cnk_follow_mark_id(cnk_follow_topic(f));
         rc = cnk_follow_register(f);

@@ -89,14 +89,14 @@ static void reach_goal(follower *f) {
     if (f->goal < 0 || cnk_log_high_watermark(cnk_follow_log(f)) < f->goal) return;
 
     f->goal = -1;
-    f->worker->partition->link.caught_up_ns = f->goal_time.ns;
+    f->worker->progress.caught_up_ns = f->goal_time.ns;
     note_caught_up(f, f->goal_time.wall_ms);
     check_markers(f);
 }
 
 /* A new leader's high watermark may be behind the copy, and then it says nothing about the source's end. */
 void cnk_follow_copy_unchanged(follower *f) {
-    const int64_t source_end = f->worker->partition->link.source_end;
+    const int64_t source_end = f->worker->progress.source_end;
     if (source_end < cnk_log_high_watermark(cnk_follow_log(f))) return;
     if (f->goal < 0 || f->goal >= source_end) {
         f->goal = source_end;
@@ -402,6 +402,7 @@ void cnk_follow_copy_begin(follower *f, int64_t source_start, int64_t source_sta
     note_cleanup(&f->state, topic);
     f->is_stale = !is_empty && is_stale(f);
     f->state.leader_epoch = f->leader_epoch;
+    f->worker->progress.source_end = f->fetched.high_watermark;
     if (cnk_link_partition_hear(p, f->fetched.high_watermark)) cnk_follow_copy_save(f);
     cnk_follow_copy_unchanged(f);
     if (f->phase == FOLLOW_HALTED) return;

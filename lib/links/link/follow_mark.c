@@ -29,7 +29,7 @@ bool cnk_follow_mark_is_topic(const cnk_meta_topic *copy, const cnk_uuid *id) {
 }
 
 bool cnk_follow_mark_is_restorable(const cnk_link *link, const char *name, const cnk_uuid *id) {
-    const cnk_meta_topic *copy = cnk_meta_deleted_next(link->shard->image, cnk_text_of(name), &(size_t){0});
+    const cnk_meta_topic *copy = cnk_meta_deleted_next(cnk_shard_image(link->shard), cnk_text_of(name), &(size_t){0});
     return copy && cnk_meta_topic_config(copy, CNK_LINK_MARK_PROMOTED) &&
            cnk_follow_mark_is_cluster(copy, link->client) && cnk_follow_mark_is_topic(copy, id);
 }
@@ -40,7 +40,7 @@ bool cnk_follow_mark_is_in(const cnk_meta_topic *topic, const cnk_link *link, in
 }
 
 bool cnk_follow_mark_has_any(const cnk_link *link, int state) {
-    const cnk_meta_image *image = link->shard->image;
+    const cnk_meta_image *image = cnk_shard_image(link->shard);
     for (size_t i = 0; i < image->topic_count; i++)
         if (cnk_follow_mark_is_in(image->by_name[i], link, state)) return true;
     return false;

@@ -9,8 +9,8 @@
 enum { PAUSE_MIN_MS = 50, PAUSE_MAX_MS = 3200 };
 
 const cnk_meta_topic *cnk_follow_topic(const follower *f) {
-    const cnk_partition *p = f->worker->partition;
-    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
+    const cnk_meta_topic *topic =
+        cnk_meta_topic_any_by_id(cnk_shard_image(f->worker->link->shard), &f->worker->topic_id);
     CNK_ASSERT(topic != NULL);
     return topic;
 }
@@ -83,7 +83,7 @@ void cnk_follow_rest(follower *f) {
 }
 
 void cnk_follow_rest_in_doubt(follower *f) {
-    f->worker->partition->link.source_end = -1;
+    f->worker->progress.source_end = -1;
     cnk_follow_rest(f);
 }
 

@@ -29,7 +29,7 @@ void cnk_follow_status_describe(const cnk_link_worker *worker, cnk_link_row *row
     if (w->state != CNK_LINK_FOLLOWING && w->state != CNK_LINK_WAITING) return;
 
     /* On a silent, slow or throttled connection, the source's end may have moved since the last response. */
-    const uint64_t age_ns = cnk_shard_now_ns(w->partition->shard) - w->partition->link.caught_up_ns;
+    const uint64_t age_ns = cnk_shard_now_ns(w->link->shard) - w->progress.caught_up_ns;
     if (row->end <= row->position && age_ns > CURRENT_MS * FOLLOW_MS) row->end = -1;
     if (w->state == CNK_LINK_WAITING) return;
 

@@ -74,7 +74,7 @@ bool cnk_follow_tail_load(follower *f) {
     }
     r->follower = f;
     r->scan = (cnk_service_scan){.context = link->context,
-                                 .route = {.topic_id = f->worker->partition->topic_id, .partition = f->name.partition},
+                                 .route = {.topic_id = f->worker->topic_id, .partition = f->name.partition},
                                  .offset = end - 1,
                                  .local_end = INT64_MAX,
                                  .bytes = CNK_BATCH_HEADER_BYTES,

@@ -282,7 +282,7 @@ static void changed(cnk_link_worker *worker) {
  * so all of it counts as resent. Its range in doubt counts only if this node sends it. The same holds for a copied
  * directory. */
 static void note_recovery(cnk_forward *f, bool has_state) {
-    const uint32_t recoveries = cnk_replica_term(f->worker->partition->replica) >> CNK_LOG_RESTORE_BITS;
+    const uint32_t recoveries = cnk_link_partition_recoveries(f->worker->partition);
     const uint64_t directory = f->link->links->options.directory;
     const bool copied = directory && f->state.annex.directory && directory != f->state.annex.directory;
     if (copied || (has_state && recoveries > f->state.recoveries)) {

@@ -65,7 +65,6 @@ static void on_read(cnk_service_task *task) {
 }
 
 void cnk_forward_compare(cnk_forward *f, int64_t offset, cnk_forward_content content) {
-    const cnk_partition *p = f->worker->partition;
     CNK_ASSERT(f->comparison == NULL && (offset < f->state.confirmed || offset < f->state.annex.moved_end));
     comparison *c = cnk_calloc(1, sizeof *c);
     if (!c) {
@@ -79,7 +78,7 @@ void cnk_forward_compare(cnk_forward *f, int64_t offset, cnk_forward_content con
     c->content = content;
     c->likeness = CNK_FORWARD_UNKNOWN;
     c->scan = (cnk_service_scan){.context = f->link->context,
-                                 .route = {.topic_id = p->topic_id, .partition = p->number},
+                                 .route = {.topic_id = f->worker->topic_id, .partition = f->worker->number},
                                  .offset = offset,
                                  .local_end = INT64_MAX,
                                  .bytes = 1,

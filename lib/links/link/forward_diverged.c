@@ -29,8 +29,8 @@ void cnk_forward_diverge(cnk_forward *f, const char *evidence) {
     f->state.annex.diverged_end = f->state.confirmed;
     f->store_by_ns = 0;
     if (cnk_link_line_take(cnk_link_local_of(f->link)))
-        cnk_link_log(f->link, true, "partition %d of topic %s: the target has gone back: %s",
-                     (int)f->worker->partition->number, f->worker->topic, evidence);
+        cnk_link_log(f->link, true, "partition %d of topic %s: the target has gone back: %s", (int)f->worker->number,
+                     f->worker->topic, evidence);
 }
 
 void cnk_forward_converge(cnk_forward *f) {
@@ -57,13 +57,13 @@ void cnk_forward_revoke_loss(cnk_forward *f) {
     cnk_link_worker_set(f->worker, CNK_LINK_STARTING);
     if (cnk_link_line_take(cnk_link_local_of(f->link)))
         cnk_link_log(f->link, false, "partition %d of topic %s: the target has the last acknowledged record again",
-                     (int)f->worker->partition->number, f->worker->topic);
+                     (int)f->worker->number, f->worker->topic);
 }
 
 void cnk_forward_say_diverged(cnk_forward *f) {
     cnk_link_worker *w = f->worker;
     const int64_t end = f->state.annex.diverged_end;
-    const int partition = (int)w->partition->number;
+    const int partition = (int)w->number;
     if (f->state.annex.located)
         cnk_link_worker_say(w, CNK_LINK_DIVERGED, LOST ". " REMEDY, end, f->link->name, w->topic, partition,
                             f->state.confirmed, "them");

@@ -62,8 +62,8 @@ static void report_left_out(const cnk_forward *f, const cnk_forward_range *range
     cnk_link_log(f->link, true,
                  "partition %d of topic %s: errors=skip has left out %" PRId64 " of the records at offsets %" PRId64
                  " to %" PRId64 ": %s",
-                 (int)f->worker->partition->number, f->worker->topic, range->left_out,
-                 known ? f->refused[0] : f->state.confirmed, known ? f->refused[range->left_out - 1] : range->end - 1,
+                 (int)f->worker->number, f->worker->topic, range->left_out, known ? f->refused[0] : f->state.confirmed,
+                 known ? f->refused[range->left_out - 1] : range->end - 1,
                  known ? f->refusal : "the target has refused them");
 }
 
@@ -107,7 +107,7 @@ void cnk_forward_confirm(cnk_forward *f, cnk_forward_range range) {
 
 static void log_loss(const cnk_forward *f, int64_t from, int64_t end, const char *why) {
     cnk_link_log(f->link, true, "partition %d of topic %s: offsets %" PRId64 " to %" PRId64 " are not forwarded: %s",
-                 (int)f->worker->partition->number, f->worker->topic, from, end - 1, why);
+                 (int)f->worker->number, f->worker->topic, from, end - 1, why);
 }
 
 static void pass_lost(cnk_forward *f, int64_t end, int64_t count) {

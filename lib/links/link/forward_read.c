@@ -163,11 +163,11 @@ static void on_read(cnk_service_task *task) {
 }
 
 static void plan_build(const cnk_forward *f, reading *r, uint32_t bytes) {
-    const cnk_partition *p = f->worker->partition;
     cnk_forward_build *b = &r->build;
     char id[CNK_UUID_TEXT_SIZE];
     *b = (cnk_forward_build){.partitions = f->target_count,
-                             .home = cnk_forward_home_partition(&p->topic_id, p->number, f->target_count),
+                             .home =
+                                 cnk_forward_home_partition(&f->worker->topic_id, f->worker->number, f->target_count),
                              .by_key = f->by_key,
                              .transactional = f->exactly_once,
                              .refuses_schema_ids = cnk_forward_refuses_schema_ids(f),
@@ -181,13 +181,12 @@ static void plan_build(const cnk_forward *f, reading *r, uint32_t bytes) {
     cnk_list_init(&b->chunks);
     memcpy(r->offsets, f->acknowledged, (size_t)f->target_count * sizeof *r->offsets);
     if (b->left_out_count) memcpy(r->offsets + f->target_count, f->refused, b->left_out_count * sizeof *r->offsets);
-    cnk_uuid_format(&p->topic_id, id);
+    cnk_uuid_format(&f->worker->topic_id, id);
     b->topic_len = (size_t)snprintf(b->origin, sizeof b->origin, "%s/%s/", f->edge, id);
-    snprintf(b->origin + b->topic_len, sizeof b->origin - b->topic_len, "%d/", (int)p->number);
+    snprintf(b->origin + b->topic_len, sizeof b->origin - b->topic_len, "%d/", (int)f->worker->number);
 }
 
 bool cnk_forward_read(cnk_forward *f) {
-    const cnk_partition *p = f->worker->partition;
     const uint64_t rate = f->link->settings.bytes_per_second;
     uint64_t bytes = f->pace.bytes < READ_BYTES ? f->pace.bytes : READ_BYTES;
     if (rate && rate < bytes) bytes = rate;
@@ -203,14 +202,14 @@ bool cnk_forward_read(cnk_forward *f) {
     r->reserved = 2 * bytes;
     r->goal = f->goal;
     r->scan = (cnk_service_scan){.context = f->link->context,
-                                 .route = {.topic_id = p->topic_id, .partition = p->number},
+                                 .route = {.topic_id = f->worker->topic_id, .partition = f->worker->number},
                                  .offset = f->next,
                                  .local_end = INT64_MAX,
                                  .bytes = (uint32_t)bytes,
                                  .wait_ms = CNK_SERVICE_SCAN_WAIT_MS,
                                  .uncounted = true};
 
-    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(f->link->shard->image, &p->topic_id);
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(cnk_shard_image(f->link->shard), &f->worker->topic_id);
     r->seeks_gaps = topic && !topic->settings.compact;
     r->seeks_leaps = f->next < f->repaired_end && (!f->state.recoveries || f->next >= f->state.recovered_end);
     plan_build(f, r, (uint32_t)bytes);

@@ -49,8 +49,8 @@ static bool is_in_doubt(const cnk_forward *f, const cnk_batch *batch, int64_t of
 static int read_origins(const cnk_forward *f, const struct iovec *slice, const cnk_log_aborted *aborted,
                         size_t aborted_count, reading *ret) {
     char id[CNK_UUID_TEXT_SIZE], own[CNK_UUID_TEXT_SIZE + 16];
-    cnk_uuid_format(&f->worker->partition->topic_id, id);
-    snprintf(own, sizeof own, "/%s/%d/", id, (int)f->worker->partition->number);
+    cnk_uuid_format(&f->worker->topic_id, id);
+    snprintf(own, sizeof own, "/%s/%d/", id, (int)f->worker->number);
 
     cnk_log_batch_reader reader = {0};
     cnk_log_batch_reader_set(&reader, slice, 1, f->search.next, f->search.to);

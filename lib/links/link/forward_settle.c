@@ -36,8 +36,8 @@ static void send_again_unsettled(cnk_forward *f, const char *why) {
     cnk_link_log(f->link, true,
                  "partition %d of topic %s: the target has no receipt for offsets %" PRId64 " to %" PRId64
                  ", and they are not all found there%s%s. They are sent again, so it may have them twice",
-                 (int)f->worker->partition->number, f->worker->topic, f->state.confirmed, range.end - 1,
-                 why ? ": " : "", why ? why : "");
+                 (int)f->worker->number, f->worker->topic, f->state.confirmed, range.end - 1, why ? ": " : "",
+                 why ? why : "");
     cnk_forward_count_resent(f, range.records);
     send_again(f);
 }

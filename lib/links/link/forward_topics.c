@@ -61,7 +61,7 @@ static void set(topic_options *o, const char *name, const char *value) {
  * shared topic keeps all values instead. */
 static void set_target_options(const cnk_forward *f, topic_options *o) {
     const cnk_link_settings *s = &f->link->settings;
-    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(f->link->shard->image, &f->worker->partition->topic_id);
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(cnk_shard_image(f->link->shard), &f->worker->topic_id);
     for (size_t i = 0; i < s->topic_option_count; i++) set(o, s->topic_options[i].name, s->topic_options[i].value);
     if (!topic) return;
     const cnk_topic_settings *local = &topic->settings;
@@ -128,7 +128,7 @@ static void resize(cnk_forward *f, int32_t count) {
 
 /* Users may give two clusters one id, so both sides must also agree about the target topic. */
 static bool is_circle(const cnk_forward *f) {
-    const cnk_meta_image *image = f->link->shard->image;
+    const cnk_meta_image *image = cnk_shard_image(f->link->shard);
     const cnk_meta_topic *here = cnk_meta_topic_by_name(image, f->to, strlen(f->to));
     const cnk_kclient_topic *there = cnk_kclient_topic_find(f->link->client, f->to);
     char id[CNK_UUID_TEXT_SIZE];

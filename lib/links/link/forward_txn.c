@@ -215,7 +215,7 @@ void cnk_forward_abort(const cnk_forward *f) {
     if (cnk_link_line_take(cnk_link_local_of(f->link)))
         cnk_link_log(f->link, false,
                      "partition %d of topic %s stops in a transaction, whose records stay in the backlog",
-                     (int)f->worker->partition->number, f->worker->topic);
+                     (int)f->worker->number, f->worker->topic);
     cnk_link_client_hold(f->link);
     cnk_kclient_send(f->link->client, &last->call, &cnk_init_producer_id_request_message, &request);
     loop->ops->timer_set(loop->self, last->timer, cnk_forward_now_ns(f) + ABORT_WAIT_NS);

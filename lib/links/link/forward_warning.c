@@ -10,7 +10,7 @@ bool cnk_forward_refuses_schema_ids(const cnk_forward *f) {
     if (cnk_compare_is_accepted(f->link, "schemas", "ids")) return false;
 
     const cnk_meta_topic *schemas =
-        cnk_meta_topic_by_name(f->link->shard->image, FOLLOW_SCHEMAS, strlen(FOLLOW_SCHEMAS));
+        cnk_meta_topic_by_name(cnk_shard_image(f->link->shard), FOLLOW_SCHEMAS, strlen(FOLLOW_SCHEMAS));
     return schemas &&
            !(schemas->settings.link == CNK_TOPIC_FOLLOWING && cnk_follow_mark_is_cluster(schemas, f->link->client));
 }

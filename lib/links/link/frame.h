@@ -64,8 +64,7 @@ typedef struct link_shard {
     chronik_timer *timer;
     uint64_t ticks, workers_made;
     bool ticking, stopped;
-    bool has_duties;    /* shard 0 of a ready node that has links */
-    bool lacks_workers; /* for want of memory */
+    bool has_duties; /* shard 0 of a ready node that has links */
 } link_shard;
 
 struct cnk_links {
@@ -81,6 +80,10 @@ struct cnk_links {
 };
 
 static inline link_local *cnk_link_local_of(const cnk_link *link) { return CNK_CONTAINER(link, link_local, link); }
+
+static inline link_worker *cnk_link_worker_of(cnk_link_progress *progress) {
+    return CNK_CONTAINER(progress, link_worker, worker.progress);
+}
 
 /* ---- settings.c ---- */
 
@@ -119,16 +122,14 @@ bool cnk_link_line_take(link_local *local);
 
 /* ---- worker.c ---- */
 
-/* Makes the partition's worker, and starts it if its link is set up. Returns ENOMEM. */
-int cnk_link_worker_open(link_shard *shard, cnk_partition *p, const cnk_meta_topic *topic);
-/* Stops and frees a worker. */
-void cnk_link_worker_close(link_worker *worker);
+/* Makes the partition's worker, and starts it if its link is set up. Returns NULL without memory. */
+link_worker *cnk_link_worker_open(link_shard *shard, const cnk_link_lead *lead);
+/* Stops a worker for good, and takes it off its link. It may be repeated. Only the hook `resign` frees the worker. */
+void cnk_link_worker_retire(link_worker *worker);
 /* Starts or stops the link's workers as its settings say. With `changed` it tells those that run on. */
 void cnk_link_workers_update(link_local *local, bool changed);
 /* Logs lasting waits, and renews the gauges. With `measures` it measures each backlog again. */
 void cnk_link_workers_review(link_local *local, bool measures);
-/* Writes a warning if a backlog of so many bytes is full or nearly so; otherwise "". Returns whether it is full. */
-bool cnk_link_worker_explain_backlog(const link_worker *worker, uint64_t bytes, char ret_text[CNK_LINK_REASON_BYTES]);
 /* Returns the worker's row, which borrows its texts. */
 cnk_link_row cnk_link_worker_row(const link_worker *worker);
 

@@ -79,14 +79,14 @@ static bool freezes(const cnk_link *link, const cnk_meta_topic *topic, bool is_s
     if (!topic->deleted)
         return !is_resumed || !cnk_meta_promotion_of(topic).forced || !knows_source_topics(link) ||
                source_of(link, topic);
-    if (is_resumed || cnk_meta_topic_any(link->shard->image, topic->name, topic->name_len)) return false;
+    if (is_resumed || cnk_meta_topic_any(cnk_shard_image(link->shard), topic->name, topic->name_len)) return false;
 
     const cnk_link_source_topic *source = source_of(link, topic);
     return !knows_source_topics(link) || !source || cnk_follow_mark_is_topic(topic, &source->id);
 }
 
 static bool is_frozen(const cnk_link *link, const cnk_sync_acl *a) {
-    const cnk_meta_image *image = link->shard->image;
+    const cnk_meta_image *image = cnk_shard_image(link->shard);
     const cnk_acl *acl = &a->acl;
     const bool is_of_topic = acl->resource == CNK_RESOURCE_TOPIC;
     if (!is_of_topic && link->settings.promoting[0]) return true;

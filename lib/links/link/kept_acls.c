@@ -11,7 +11,6 @@
 
 #include <stdlib.h>
 
-#include "broker/shard/rights.h"
 #include "links/link/sync_round.h"
 
 typedef struct acl_list {
@@ -32,7 +31,7 @@ static bool is_orphan(const cnk_sync *s, const cnk_meta_topic *topic) {
 }
 
 static bool would_open(const acl_list *list, const char *orphan) {
-    const cnk_authorizer *authorizer = list->sync->link->shard->broker->options.authorizer;
+    const cnk_authorizer *authorizer = list->sync->link->broker_options->authorizer;
     if (!authorizer || !authorizer->open) return false;
 
     for (const cnk_sync_acl *a = list->at; a < list->at + list->count; a++)

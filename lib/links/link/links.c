@@ -8,7 +8,6 @@
 
 #include <stdio.h>
 
-#include "broker/shard/op_peers.h"
 #include "links/link/commands.h"
 #include "links/link/frame.h"
 #include "links/link/report.h"
@@ -22,12 +21,12 @@ enum { MEASURE_TICKS = 10 }; /* measuring a backlog may walk many entries of the
 
 static void on_tick(void *arg);
 
-static link_shard *shard_of(cnk_links *links, const cnk_shard *shard) { return &links->shards[shard->index]; }
+static link_shard *shard_of(cnk_links *links, const cnk_shard *shard) { return &links->shards[cnk_shard_index(shard)]; }
 
 /* Without memory for the timer, the next change of the metadata tries again. */
 static void keep_ticking(link_shard *s) {
-    const chronik_loop *loop = s->shard->loop;
-    bool needed = s->has_duties || s->lacks_workers;
+    const chronik_loop *loop = cnk_shard_loop(s->shard);
+    bool needed = s->has_duties;
     for (size_t i = 0; i <= s->links->count; i++) needed |= !cnk_list_empty(&s->locals[i].workers);
     if (!needed || s->ticking || s->stopped) return;
     if (!s->timer && loop->ops->timer_new(loop->self, on_tick, s, &s->timer) != 0) return;
@@ -36,11 +35,8 @@ static void keep_ticking(link_shard *s) {
 }
 
 static void update_duties(const link_shard *s, link_local *local, bool changed) {
-    const cnk_broker *broker = s->shard->broker;
-    if (!s->has_duties || !local->shared) return;
-    const bool leads = !s->stopped && !s->shard->stopping && !s->shard->fenced &&
-                       cnk_broker_controller(broker) == broker->options.node_id;
-    cnk_link_duties_update(local, leads, changed);
+    if (s->has_duties && local->shared)
+        cnk_link_duties_update(local, !s->stopped && cnk_link_node_has_duties(s->shard), changed);
 }
 
 static void log_warning(void *arg, const link_local *local, const char *text) {
@@ -63,22 +59,22 @@ static void log_settings(const link_local *local) {
 
 /* ---- events --------------------------------------------------------------------------------------------------------- */
 
-static void on_lead(void *links, cnk_partition *p, const cnk_meta_topic *topic) {
-    link_shard *s = shard_of(links, p->shard);
-    if (s->stopped || !topic) return;
-    s->lacks_workers |= cnk_link_worker_open(s, p, topic) != 0;
+static cnk_link_progress *on_lead(void *links, const cnk_link_lead *lead) {
+    link_shard *s = shard_of(links, lead->shard);
+    link_worker *w = s->stopped ? NULL : cnk_link_worker_open(s, lead);
     keep_ticking(s);
+    return w ? &w->worker.progress : NULL;
 }
 
-static void on_resign(void *links, cnk_partition *p) {
-    (void)links;
-    if (p->link.worker) cnk_link_worker_close(p->link.worker);
+static void on_resign(cnk_link_progress *worker) {
+    link_worker *w = cnk_link_worker_of(worker);
+    cnk_link_worker_retire(w);
+    cnk_free(w);
 }
 
-static void on_moved(void *links, cnk_partition *p) {
-    link_worker *w = p->link.worker;
-    (void)links;
-    if (w && w->direction) w->direction->moved(&w->worker);
+static void on_moved(cnk_link_progress *worker) {
+    link_worker *w = cnk_link_worker_of(worker);
+    if (w->direction) w->direction->moved(&w->worker);
 }
 
 static const char *on_new_topic(void *links, const char *topic) {
@@ -89,7 +85,7 @@ static const char *on_new_topic(void *links, const char *topic) {
 static void change_settings(const link_shard *s, link_local *local, const cnk_meta_image *old_image) {
     const cnk_link_settings old = local->link.settings, *now = &local->link.settings;
     cnk_link_settings_resolve(local, s->image);
-    if (!cnk_link_settings_differ(local->link.name, old_image, s->image) || s->shard->stopping) return;
+    if (!cnk_link_settings_differ(local->link.name, old_image, s->image) || s->stopped) return;
     if (old.bytes_per_second != now->bytes_per_second) atomic_store(&local->shared->free_at_ns, 0);
     if (s->has_duties &&
         (strcmp(old.follow, now->follow) != 0 || strcmp(old.forward, now->forward) != 0 || old.paused != now->paused))
@@ -104,25 +100,16 @@ static void on_metadata(void *links, cnk_shard *shard) {
     cnk_meta_image *old = s->image;
     keep_ticking(s);
     if (s->links->count == 0) return;
-    s->image = cnk_meta_image_ref(shard->image);
+    s->image = cnk_meta_image_ref(cnk_shard_image(shard));
     if (!old || cnk_meta_broker_find(old, CNK_META_ALL_BROKERS) != cnk_meta_broker_find(s->image, CNK_META_ALL_BROKERS))
         for (size_t i = 0; i < s->links->count; i++) change_settings(s, &s->locals[i], old);
     cnk_meta_image_unref(old);
-}
-
-static void open_missing_workers(link_shard *s) {
-    cnk_partition *p;
-    s->lacks_workers = false;
-    for (size_t it = 0; (p = cnk_map_next(&s->shard->partitions, &it)) != NULL;)
-        if (p->link.led && !p->link.worker)
-            on_lead(s->links, p, cnk_meta_topic_any_by_id(s->shard->image, &p->topic_id));
 }
 
 static void on_tick(void *arg) {
     link_shard *s = arg;
     s->ticking = false;
     s->ticks++;
-    if (s->lacks_workers) open_missing_workers(s);
     for (size_t i = 0; i <= s->links->count; i++) {
         cnk_link_workers_update(&s->locals[i], false);
         cnk_link_workers_review(&s->locals[i], s->ticks % MEASURE_TICKS == 0);
@@ -137,15 +124,16 @@ static int open_shard(cnk_links *links, cnk_shard *shard) {
     link_shard *s = &links->shards[links->shard_count++];
     *s = (link_shard){.links = links, .shard = shard, .locals = cnk_calloc(links->count + 1, sizeof *s->locals)};
     if (!s->locals) return CHRONIK_ENOMEM;
-    if (links->count > 0 && shard->image) s->image = cnk_meta_image_ref(shard->image);
+    if (links->count > 0 && cnk_shard_image(shard)) s->image = cnk_meta_image_ref(cnk_shard_image(shard));
     for (size_t i = 0; i <= links->count; i++) {
         link_local *local = &s->locals[i];
         local->shared = i < links->count ? links->shared[i] : NULL;
         local->link = (cnk_link){.links = links,
                                  .name = local->shared ? local->shared->name : "",
                                  .shard = shard,
+                                 .broker_options = cnk_broker_settings(links->options.broker),
                                  .io = links->options.io,
-                                 .loop = shard->loop,
+                                 .loop = cnk_shard_loop(shard),
                                  .calls_open = links->options.calls_open,
                                  .has_registry_url = links->options.has_registry_url,
                                  .context = {.anywhere = CNK_ANYWHERE_BROKER, .link = true}};
@@ -163,11 +151,12 @@ static int open_parts(cnk_links *links, const cnk_links_options *options, chroni
     if (options->buffer_bytes == 0) links->options.buffer_bytes = CNK_LINK_BUFFER_BYTES;
     snprintf(links->host_name, sizeof links->host_name, "%s",
              options->host_name && options->host_name[0] ? options->host_name : "edge");
-    links->shards = cnk_calloc(broker->shard_count, sizeof *links->shards);
+    links->shards = cnk_calloc(cnk_broker_shard_count(broker), sizeof *links->shards);
     if (!copy || !links->shards) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < options->option_count; i++) copy[i] = options->options[i];
     int rc = cnk_link_settings_open(links, err);
-    for (size_t i = 0; !rc && i < broker->shard_count; i++) rc = open_shard(links, &broker->shards[i]);
+    for (size_t i = 0; !rc && i < cnk_broker_shard_count(broker); i++)
+        rc = open_shard(links, cnk_broker_shard(broker, i));
     return rc;
 }
 
@@ -191,15 +180,14 @@ int cnk_links_open(const cnk_links_options *options, chronik_error *err, cnk_lin
 }
 
 const char *cnk_links_obstacle(const cnk_links *links) {
-    const cnk_shard *shard = links->shards[0].shard;
-    if (cnk_backup_is_read_only(shard->broker->options.store))
+    if (cnk_backup_is_read_only(cnk_broker_settings(links->options.broker)->store))
         return "this node is read-only: it serves an older backup, and runs no links";
     return NULL;
 }
 
 void cnk_links_start(cnk_links *links) {
     link_shard *s = &links->shards[0];
-    if (links->count == 0 || s->stopped || cnk_backup_is_read_only(s->shard->broker->options.store)) return;
+    if (links->count == 0 || s->stopped || cnk_links_obstacle(links)) return;
     s->has_duties = true;
     for (size_t i = 0; i < links->count; i++) {
         log_settings(&s->locals[i]);
@@ -212,14 +200,15 @@ void cnk_links_stop(cnk_links *links, cnk_shard *shard) {
     if (!links) return;
     link_shard *s = shard_of(links, shard);
     s->stopped = true;
-    if (shard->index == 0) cnk_link_orphans_stop(links);
+    if (cnk_shard_index(shard) == 0) cnk_link_orphans_stop(links);
     for (size_t i = 0; i <= links->count; i++) {
         link_local *local = &s->locals[i];
-        CNK_LIST_EACH (node, &local->workers) cnk_link_worker_close(CNK_CONTAINER(node, link_worker, node));
+        CNK_LIST_EACH (node, &local->workers) cnk_link_worker_retire(CNK_CONTAINER(node, link_worker, node));
         update_duties(s, local, false);
         cnk_link_client_close(local);
     }
-    if (s->timer) shard->loop->ops->timer_free(shard->loop->self, s->timer);
+    const chronik_loop *loop = cnk_shard_loop(shard);
+    if (s->timer) loop->ops->timer_free(loop->self, s->timer);
     s->timer = NULL;
 }
 

@@ -5,7 +5,7 @@
 #ifndef CNK_LINK_LINKS_H
 #define CNK_LINK_LINKS_H
 
-#include "broker/shard/context.h"
+#include "broker/core/broker.h"
 
 typedef struct cnk_links cnk_links;
 

@@ -109,10 +109,10 @@ static void begin_round(cnk_service_task *task) {
     marker *m = CNK_CONTAINER(task, marker, task);
     if (!m->duty) {
         marker_free(m);
-    } else if (task->shard->image->version == m->done_version) {
+    } else if (cnk_shard_image(task->shard)->version == m->done_version) {
         cnk_service_sleep(task, ROUND_MS, begin_round);
     } else {
-        m->image = cnk_meta_image_ref(task->shard->image);
+        m->image = cnk_meta_image_ref(cnk_shard_image(task->shard));
         m->done_version = m->image->version;
         m->next = 0;
         mark_more(m);

@@ -39,7 +39,7 @@ link_local *cnk_link_orphan(cnk_links *links, const char *name) {
     link_orphan *o = links->orphans;
     while (o && strcmp(o->shared.name, name) != 0) o = o->next;
 
-    if (o == NULL && has_copies(links->shards[0].shard->image, name)) o = orphan_new(links, name);
+    if (o == NULL && has_copies(cnk_shard_image(links->shards[0].shard), name)) o = orphan_new(links, name);
     if (o == NULL) return NULL;
 
     cnk_link_duties_update(&o->local, true, false);

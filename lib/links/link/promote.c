@@ -7,7 +7,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "broker/shard/rights.h"
 #include "links/link/follow_mark.h"
 #include "links/link/frame.h"
 #include "links/link/frozen_acls.h"
@@ -46,8 +45,7 @@ static CHRONIK_PRINTF(2, 3) void report(cnk_sync *s, const char *format, ...) {
     cnk_link_log(s->link, p->force, "promotion: %s", text);
     if (p->report_count < CNK_SYNC_LINES_MAX) cnk_json_string(&p->report, NULL, text);
     if (p->report_count++ == CNK_SYNC_LINES_MAX)
-        cnk_json_stringf(&p->report, NULL, "The log of node %d has the rest.",
-                         (int)s->link->shard->broker->options.node_id);
+        cnk_json_stringf(&p->report, NULL, "The log of node %d has the rest.", (int)s->link->broker_options->node_id);
 }
 
 /* Returns -1 if an end is unknown. */
@@ -275,8 +273,8 @@ void cnk_promote_judge(cnk_sync *s) { cnk_sync_measure(s, on_measured); }
 
 /* Returns an enforced denial of writes to the topic, or NULL. It also tells whether any grant lets a user write. */
 static const cnk_acl *find_fence(const cnk_sync *s, const char *topic, bool *ret_has_writer) {
-    const cnk_authorizer *authorizer = s->link->shard->broker->options.authorizer;
-    const cnk_meta_acls *acls = authorizer && authorizer->enforced ? s->link->shard->image->acls : NULL;
+    const cnk_authorizer *authorizer = s->link->broker_options->authorizer;
+    const cnk_meta_acls *acls = authorizer && authorizer->enforced ? cnk_shard_image(s->link->shard)->acls : NULL;
     const cnk_acl *fence = NULL;
     *ret_has_writer = false;
 
@@ -325,7 +323,7 @@ static void report_promoted(cnk_sync *s, const cnk_meta_topic *topic) {
 }
 
 static bool is_target_promoted(const cnk_sync *s, const cnk_meta_topic *topic) {
-    const cnk_meta_topic *target = cnk_meta_schedule_target(s->link->shard->image, topic);
+    const cnk_meta_topic *target = cnk_meta_schedule_target(cnk_shard_image(s->link->shard), topic);
     return target && target->settings.link == CNK_TOPIC_PROMOTED;
 }
 
@@ -344,7 +342,8 @@ static void on_leaders(cnk_sync *s) {
         return;
     }
     for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++) {
-        const cnk_meta_topic *now = t->ordered ? cnk_meta_topic_by_id(s->link->shard->image, &t->meta->id) : NULL;
+        const cnk_meta_topic *now =
+            t->ordered ? cnk_meta_topic_by_id(cnk_shard_image(s->link->shard), &t->meta->id) : NULL;
         if (now)
             report_promoted(s, now);
         else if (t->follows && is_target_promoted(s, t->meta))

@@ -19,8 +19,6 @@
 
 #include <stdio.h>
 
-#include "broker/shard/messages.h"
-#include "broker/shard/op_peers.h"
 #include "links/link/commands.h"
 #include "links/link/discover_options.h"
 #include "links/link/frame.h"
@@ -183,20 +181,18 @@ static void add_worker(collection *c, const link_worker *w, int error, const cha
     add_row(c, &row);
 
     char text[CNK_LINK_REASON_BYTES];
-    (void)cnk_link_worker_explain_backlog(w, (uint64_t)row.backlog_bytes, text);
+    (void)cnk_link_partition_explain_backlog(w->worker.partition, w->topic, (uint64_t)row.backlog_bytes, text,
+                                             sizeof text);
     if (text[0]) add_fact(c, CNK_LINK_FACT_WARNING, w->link_name, "", text);
-}
-
-static uint64_t last_index(const cnk_partition *p) {
-    return cnk_wal_stream_state(cnk_replica_stream(p->replica))->last_index;
 }
 
 /* A worker whose log has no room may append its entry later. Such a command stays unconfirmed. */
 static void command_worker(collection *c, link_worker *w) {
     const cnk_partition *p = w->worker.partition;
-    const uint64_t before = last_index(p);
-    proposal made = {
-        .shard = p->shard, .stream = cnk_log_stream_id(cnk_link_partition_log(p)), .worker_serial = w->serial};
+    const uint64_t before = cnk_link_partition_last_index(p);
+    proposal made = {.shard = w->worker.link->shard,
+                     .stream = cnk_log_stream_id(cnk_link_partition_log(p)),
+                     .worker_serial = w->serial};
     const int error = w->direction->command(&w->worker, &c->command, made.outcome);
     cnk_link_text_clean(made.outcome);
     if (error != 0 || !cnk_link_command_commits(&c->command)) {
@@ -205,7 +201,7 @@ static void command_worker(collection *c, link_worker *w) {
     }
     add_worker(c, w, CHRONIK_ETIMEDOUT, UNCONFIRMED);
     void *all = c->proposals;
-    made.index = last_index(p);
+    made.index = cnk_link_partition_last_index(p);
     if (made.index == before || cnk_array_reserve(&all, &c->proposal_capacity, c->proposal_count + 1, sizeof made))
         return;
     c->proposals = all;
@@ -213,7 +209,7 @@ static void command_worker(collection *c, link_worker *w) {
 }
 
 static void visit_worker(collection *c, link_worker *w) {
-    if (!cnk_link_command_covers(&c->command, w->link_name, w->topic, w->worker.partition->number)) return;
+    if (!cnk_link_command_covers(&c->command, w->link_name, w->topic, w->worker.number)) return;
     if (c->command.verb == CNK_LINK_STATUS)
         add_worker(c, w, 0, "");
     else if (w->direction)
@@ -258,8 +254,8 @@ static void describe_link(collection *c, const link_local *local, const cnk_sync
 static void visit(cnk_tour *tour, cnk_shard *shard) {
     collection *c = CNK_CONTAINER(tour, collection, tour);
     for (size_t i = 0; i <= c->links->count; i++) {
-        link_local *local = &c->links->shards[shard->index].locals[i];
-        if (shard->index == 0 && local->shared) describe_link(c, local, c->looks[i]);
+        link_local *local = &c->links->shards[cnk_shard_index(shard)].locals[i];
+        if (cnk_shard_index(shard) == 0 && local->shared) describe_link(c, local, c->looks[i]);
         CNK_LIST_EACH (node, &local->workers) visit_worker(c, CNK_CONTAINER(node, link_worker, node));
     }
 }
@@ -280,10 +276,10 @@ static void visit_proposals(cnk_tour *tour, cnk_shard *shard) {
     for (size_t i = c->proposal_count; i-- > 0;) {
         const proposal *made = &c->proposals[i];
         if (made->shard != shard) continue;
-        const cnk_partition *p = shard->stopping ? NULL : cnk_shard_partition(shard, made->stream);
-        const link_worker *w = p ? p->link.worker : NULL;
+        cnk_link_progress *led = cnk_link_partition_find(shard, made->stream);
+        const link_worker *w = led ? cnk_link_worker_of(led) : NULL;
         if (w && w->serial == made->worker_serial) {
-            if (cnk_log_commit_index(cnk_link_partition_log(p)) < made->index) continue;
+            if (cnk_log_commit_index(cnk_link_partition_log(w->worker.partition)) < made->index) continue;
             add_worker(c, w, 0, made->outcome);
         }
         c->proposals[i] = c->proposals[--c->proposal_count];
@@ -293,9 +289,10 @@ static void visit_proposals(cnk_tour *tour, cnk_shard *shard) {
 static void tour_again(void *arg) {
     collection *c = arg;
     cnk_shard *home = c->links->shards[0].shard;
-    home->loop->ops->timer_free(home->loop->self, c->timer);
+    const chronik_loop *loop = cnk_shard_loop(home);
+    loop->ops->timer_free(loop->self, c->timer);
     c->tour.visit = visit_proposals;
-    if (home->stopping)
+    if (c->links->shards[0].stopped)
         finish(c);
     else
         cnk_shard_tour(home, &c->tour, 0, c->links->shard_count);
@@ -305,7 +302,7 @@ static void tour_again(void *arg) {
 static void on_toured(cnk_tour *tour) {
     collection *c = CNK_CONTAINER(tour, collection, tour);
     cnk_shard *home = c->links->shards[0].shard;
-    const chronik_loop *loop = home->loop;
+    const chronik_loop *loop = cnk_shard_loop(home);
     const uint64_t now_ns = cnk_shard_now_ns(home);
     if (c->proposal_count == 0 || now_ns >= c->deadline_ns ||
         loop->ops->timer_new(loop->self, tour_again, c, &c->timer) != 0) {
@@ -323,7 +320,7 @@ static void on_looked(void *arg) {
     cnk_shard *home = c->links->shards[0].shard;
     if (--c->looks_open > 0) return;
 
-    if (c->links->shards[0].stopped || home->stopping)
+    if (c->links->shards[0].stopped)
         finish(c);
     else
         cnk_shard_tour(home, &c->tour, 0, c->links->shard_count);
@@ -374,7 +371,7 @@ static void promote(collection *c) {
         snprintf(text, sizeof text,
                  "node %d lacks the option link.%s.bootstrap.servers. Restart it with that option or, if the source "
                  "is gone, promote the link's copies with --force",
-                 (int)links->options.broker->options.node_id, c->command.link);
+                 (int)cnk_broker_settings(links->options.broker)->node_id, c->command.link);
         on_promoted(&c->order, CHRONIK_EINVAL, text);
     } else if (local->link.settings.forward[0]) {
         on_promoted(&c->order, CHRONIK_EINVAL, "the link forwards; only following topics are promoted");
@@ -391,7 +388,7 @@ int cnk_link_report_collect(cnk_links *links, cnk_reader question, void (*done)(
                             void *arg) {
     const size_t len = cnk_reader_left(&question);
     cnk_shard *home = links->shards[0].shard;
-    if (links->shards[0].stopped || home->stopping) return CHRONIK_ESHUTDOWN;
+    if (links->shards[0].stopped) return CHRONIK_ESHUTDOWN;
     collection *c = cnk_malloc(sizeof *c + len);
     if (!c) return CHRONIK_ENOMEM;
     *c = (collection){.links = links, .tour = {.visit = visit, .done = on_toured}, .done = done, .arg = arg};

@@ -9,7 +9,7 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 
-enum { LINES_PER_MINUTE_MAX = 30 };
+enum { LINES_PER_MINUTE_MAX = 30, LOG_LINE_BYTES = 1000 };
 
 int cnk_link_client_open(link_local *local) {
     cnk_link *link = &local->link;
@@ -37,7 +37,7 @@ void cnk_link_client_release(const cnk_link *link) {
     link_local *local = cnk_link_local_of(link);
     CNK_ASSERT(local->client_holds > 0);
     local->client_holds--;
-    if (link->links->shards[link->shard->index].stopped) cnk_link_client_close(local);
+    if (link->links->shards[cnk_shard_index(link->shard)].stopped) cnk_link_client_close(local);
     atomic_fetch_sub(link->calls_open, 1);
 }
 
@@ -48,7 +48,7 @@ void cnk_link_text_clean(char *text) {
 
 void cnk_link_log(const cnk_link *link, bool warning, const char *format, ...) {
     const cnk_links_options *options = &link->links->options;
-    char text[CNK_NOTICE_TEXT];
+    char text[LOG_LINE_BYTES];
     const size_t len = link->name[0] ? (size_t)snprintf(text, sizeof text, "link %s: ", link->name) : 0;
     va_list args;
     va_start(args, format);

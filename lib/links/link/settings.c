@@ -51,7 +51,7 @@ const char *cnk_links_own_option(const cnk_links *links, const char *link, const
 }
 
 static const char *stored_option(const cnk_link *link, const char *option) {
-    for (option_walk w = dynamic_options(link->shard->image, link->name); next_option(&w);)
+    for (option_walk w = dynamic_options(cnk_shard_image(link->shard), link->name); next_option(&w);)
         if (strcmp(w.option, option) == 0) return w.value;
     return NULL;
 }
@@ -156,7 +156,7 @@ bool cnk_link_settings_differ(const char *link, const cnk_meta_image *a, const c
 
 const cnk_link_settings *cnk_links_settings(cnk_links *links, const cnk_shard *shard, const char *name) {
     const size_t i = cnk_link_index(links, name);
-    return i < links->count ? &links->shards[shard->index].locals[i].link.settings : NULL;
+    return i < links->count ? &links->shards[cnk_shard_index(shard)].locals[i].link.settings : NULL;
 }
 
 const cnk_link *cnk_link_forwarder(const link_shard *s, const char *topic) {
@@ -183,7 +183,7 @@ static void put_option(cnk_writer *json, const option_walk *w) {
 
 void cnk_link_settings_put(const link_local *local, cnk_writer *json) {
     const cnk_link *link = &local->link;
-    const cnk_meta_image *image = link->shard->image;
+    const cnk_meta_image *image = cnk_shard_image(link->shard);
     cnk_json_string(json, "direction",
                     link->settings.follow[0]    ? "follow"
                     : link->settings.forward[0] ? "forward"
@@ -216,7 +216,8 @@ void cnk_link_settings_warn(const link_local *local, void (*each)(void *arg, con
                  local->shared->ignored);
         each(arg, local, text);
     }
-    option_walk walks[] = {own_options(link->links, link->name), dynamic_options(link->shard->image, link->name)};
+    option_walk walks[] = {own_options(link->links, link->name),
+                           dynamic_options(cnk_shard_image(link->shard), link->name)};
     chronik_error why = CHRONIK_ERROR_INIT;
     for (option_walk *w = walks; w < walks + 2; w++)
         while (next_option(w))

@@ -8,8 +8,6 @@
 
 #include <stdlib.h>
 
-#include "broker/shard/op_peers.h"
-#include "broker/shard/rpc_client.h"
 #include "links/link/frame.h"
 #include "links/link/report.h"
 #include "platform/base/mem.h"
@@ -63,7 +61,7 @@ static int compare_rows(const void *a, const void *b) {
 /* A topic that still waits for its mark has rows too, so that a flush does not overlook it. */
 static int list_topic(cnk_link_survey *s, const cnk_meta_topic *topic) {
     gather *g = s->gather;
-    const cnk_link *claimant = cnk_link_claimant(&g->links->shards[g->home->index], topic);
+    const cnk_link *claimant = cnk_link_claimant(&g->links->shards[cnk_shard_index(g->home)], topic);
     const bool follows = topic->settings.link == CNK_TOPIC_FOLLOWING;
     if (!topic->online || !(claimant || follows || topic->settings.link == CNK_TOPIC_FORWARDED)) return 0;
     cnk_link_row row = {.link = claimant ? claimant->name : cnk_meta_link_of(topic),
@@ -129,7 +127,7 @@ static int merge(cnk_link_survey *s) {
                   "'chronik-ctl cluster status'";
         return CHRONIK_ENOTCONTROLLER;
     }
-    g->image = cnk_meta_image_ref(g->home->image);
+    g->image = cnk_meta_image_ref(cnk_shard_image(g->home));
     for (size_t i = 0; !rc && !g->promotes && i < g->image->topic_count; i++) rc = list_topic(s, g->image->by_name[i]);
     if (s->rows) qsort(s->rows, s->row_count, sizeof *s->rows, compare_rows);
     for (size_t i = 0; !rc && i < g->count; i++) rc = merge_report(s, &g->reports[i]);
@@ -151,8 +149,9 @@ static void at_home(chronik_post *post) {
 /* ---- asking, on shard 0 --------------------------------------------------------------------------------------------- */
 
 static void send_to(gather *g, const cnk_shard *shard, void (*run)(chronik_post *post)) {
+    const chronik_loop *loop = cnk_shard_loop(shard);
     g->post.run = run;
-    shard->loop->ops->post(shard->loop->self, &g->post);
+    loop->ops->post(loop->self, &g->post);
 }
 
 static void on_all_answered(cnk_service_task *task) {
@@ -192,23 +191,23 @@ static void give_up(cnk_service_task *task) {
 }
 
 static void ask(gather *g, node_report *report) {
-    const cnk_broker *broker = g->links->options.broker;
-    cnk_cluster *cluster = cnk_broker_cluster(broker);
+    cnk_broker *broker = g->links->options.broker;
     int rc = CHRONIK_ECLOSED;
     report->gather = g;
     report->call.done = on_report;
-    if (report->node == broker->options.node_id)
+    if (report->node == cnk_broker_settings(broker)->node_id)
         rc = cnk_link_report_collect(g->links, cnk_reader_of(g->question.data, g->question.len), on_own_report, report);
-    else if (cluster && report->node >= 0 && !g->links->shards[0].stopped)
-        rc = cnk_cluster_ask(cluster, report->node, CNK_ASK_LINKS, &g->question, &report->call);
+    else if (report->node >= 0 && !g->links->shards[0].stopped)
+        rc = cnk_link_node_ask(broker, report->node, &g->question, &report->call);
     if (rc != 0) settle(report, rc);
 }
 
 static void ask_all(chronik_post *post) {
     gather *g = CNK_CONTAINER(post, gather, post);
     cnk_shard *shard = g->links->shards[0].shard;
-    const cnk_meta_nodes *nodes = g->promotes ? NULL : shard->image->nodes;
-    const int32_t first = g->promotes ? cnk_broker_controller(shard->broker) : shard->broker->options.node_id;
+    const cnk_broker *broker = g->links->options.broker;
+    const cnk_meta_nodes *nodes = g->promotes ? NULL : cnk_shard_image(shard)->nodes;
+    const int32_t first = g->promotes ? cnk_broker_controller(broker) : cnk_broker_settings(broker)->node_id;
     g->reports = cnk_calloc(nodes ? nodes->count + 1 : 1, sizeof *g->reports);
     g->error = g->reports ? cnk_service_task_open(&g->asking, shard, g->links->options.calls_open) : CHRONIK_ENOMEM;
     if (g->error) {

@@ -11,7 +11,6 @@
 
 #include <stdlib.h>
 
-#include "broker/shard/rights.h"
 #include "links/link/closed.h"
 #include "links/link/follow_mark.h"
 #include "links/link/frozen_acls.h"
@@ -150,7 +149,7 @@ static size_t read_acls(const cnk_describe_acls_response *response, cnk_sync_acl
 
 cnk_sync_acl *cnk_sync_acls_list(const cnk_link *link, const cnk_describe_acls_response *response, cnk_arena *arena,
                                  size_t *ret_count) {
-    const cnk_meta_acls *ours = link->shard->image->acls;
+    const cnk_meta_acls *ours = cnk_shard_image(link->shard)->acls;
     const char *copied = link->settings.copied_acls;
     const size_t copied_count = strlen(copied) / TAG_BYTES;
     cnk_sync_acl *all = cnk_arena_alloc(arena, (count_acls(response) + (ours ? ours->count : 0) + 1) * sizeof *all);
@@ -179,7 +178,7 @@ cnk_sync_acl *cnk_sync_acls_list(const cnk_link *link, const cnk_describe_acls_r
 }
 
 static bool is_outdated(const cnk_sync *s) {
-    return !s->link->settings.sync_acls || s->round.image->acls != s->link->shard->image->acls ||
+    return !s->link->settings.sync_acls || s->round.image->acls != cnk_shard_image(s->link->shard)->acls ||
            cnk_sync_now_ms(s) < s->acls_paused_until_ms;
 }
 

@@ -2,7 +2,6 @@
  * could not be copied.
  *
  * Owner: shard 0. */
-#include "broker/shard/configs.h"
 #include "links/link/discover_options.h"
 #include "links/link/sync_round.h"
 #include "replication/meta/group_config.h"
@@ -70,7 +69,7 @@ static const char *value_here(const cnk_meta_group *here, const char *name) {
  * it keeps what it has. The owner of the dead letters goes with the name of their topic. */
 static bool is_due(const cnk_sync *s, const cnk_sync_group *g, const char *name, const char *value) {
     const cnk_shard *shard = s->link->shard;
-    const char *own = value_here(cnk_meta_group_find(shard->image, g->id), name);
+    const char *own = value_here(cnk_meta_group_find(cnk_shard_image(shard), g->id), name);
     if (own && value ? strcmp(own, value) == 0 : own == value) return false;
 
     const bool is_owner = strcmp(name, CNK_GROUP_LETTER_OWNER) == 0;
@@ -78,7 +77,8 @@ static bool is_due(const cnk_sync *s, const cnk_sync_group *g, const char *name,
     if (cnk_compare_is_accepted(s->link, is_owner ? CNK_GROUP_DEAD_LETTER_TOPIC : name, g->id.p)) return false;
 
     return !value || is_owner ||
-           cnk_group_option_check(shard->image, cnk_broker_meta_options(shard->broker), name, value, NULL) == 0;
+           cnk_group_option_check(cnk_shard_image(shard), cnk_broker_meta_options(cnk_shard_broker(shard)), name, value,
+                                  NULL) == 0;
 }
 
 /* Returns false if the round is given up. */

@@ -159,7 +159,7 @@ static bool list_topics(cnk_sync *s) {
 static bool list_topics_again(cnk_sync *s) {
     cnk_sync_round *r = &s->round;
     cnk_meta_image *old = r->image;
-    r->image = cnk_meta_image_ref(s->link->shard->image);
+    r->image = cnk_meta_image_ref(cnk_shard_image(s->link->shard));
     r->topic_count = r->partition_count = 0;
     cnk_map_free(&r->by_name);
     r->by_name = (cnk_map){0};
@@ -184,7 +184,7 @@ static void look_for_copies(cnk_sync *s) {
     cnk_sync_round *r = &s->round;
     const cnk_sync_uncopied *u = r->uncopied;
     for (; u; u = u->next) {
-        const cnk_meta_topic *copy = cnk_meta_topic_by_name(s->link->shard->image, u->name, strlen(u->name));
+        const cnk_meta_topic *copy = cnk_meta_topic_by_name(cnk_shard_image(s->link->shard), u->name, strlen(u->name));
         if (!u->is_blocked && (copy == NULL || !copy->online || copy->partition_count < u->partitions)) break;
     }
     if (u == NULL) {
@@ -232,7 +232,7 @@ static bool has_unguarded(const cnk_sync_round *r) {
 static void begin_round(cnk_sync *s) {
     const cnk_link_settings *settings = &s->link->settings;
     cnk_sync_round *r = &s->round;
-    r->image = cnk_meta_image_ref(s->link->shard->image);
+    r->image = cnk_meta_image_ref(cnk_shard_image(s->link->shard));
     r->begun_ms = cnk_sync_now_ms(s);
     r->promotes = s->promotion.asked && !s->promotion.done;
     s->promotion.asked = false;

@@ -5,7 +5,6 @@
 #ifndef CNK_LINK_SYNC_ROUND_H
 #define CNK_LINK_SYNC_ROUND_H
 
-#include "broker/request/op_share_offsets.h"
 #include "links/link/compare.h"
 #include "links/link/worker.h"
 

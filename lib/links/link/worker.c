@@ -13,8 +13,6 @@
 
 #define QUIET_NS UINT64_C(3000000000) /* a shorter wait, such as an election, is not logged */
 
-enum { BACKLOG_HIGH_PERCENT = 75 };
-
 static link_worker *whole_of(cnk_link_worker *worker) { return CNK_CONTAINER(worker, link_worker, worker); }
 
 /* ---- the state ------------------------------------------------------------------------------------------------------ */
@@ -31,15 +29,13 @@ static void log_state(link_worker *w) {
     const bool unwell = worker->state >= CNK_LINK_WAITING;
     w->logged = unwell ? worker->state : CNK_LINK_UNKNOWN;
     if (cnk_link_line_take(cnk_link_local_of(worker->link)))
-        cnk_link_log(worker->link, unwell, "partition %d of topic %s is %s%s%s", (int)worker->partition->number,
-                     w->topic, cnk_link_state_name(worker->state), unwell ? ": " : " again",
-                     unwell ? worker->reason : "");
+        cnk_link_log(worker->link, unwell, "partition %d of topic %s is %s%s%s", (int)worker->number, w->topic,
+                     cnk_link_state_name(worker->state), unwell ? ": " : " again", unwell ? worker->reason : "");
 }
 
 static void enter(link_worker *w, cnk_link_state state) {
     w->worker.state = state;
-    if (state >= CNK_LINK_DENIED)
-        w->worker.partition->link.source_end = -1; /* the source goes on without a stopped copy */
+    if (state >= CNK_LINK_DENIED) w->worker.progress.source_end = -1; /* the source goes on without a stopped copy */
     if (state >= CNK_LINK_WAITING) {
         if (w->unwell_since_ns == 0) w->unwell_since_ns = cnk_shard_now_ns(w->worker.link->shard);
         if (state > CNK_LINK_WAITING && state != w->logged) log_state(w);
@@ -71,18 +67,17 @@ void cnk_link_worker_count(cnk_link_worker *worker, cnk_link_count count, uint64
 }
 
 cnk_link_row cnk_link_worker_row(const link_worker *w) {
-    const cnk_partition *p = w->worker.partition;
-    const cnk_log *log = cnk_link_partition_log(p);
+    const cnk_log *log = cnk_link_partition_log(w->worker.partition);
     const int64_t held = cnk_log_link_held(log), start = cnk_log_start(log), end = cnk_log_high_watermark(log);
     cnk_link_row row = {.link = w->link_name,
                         .topic = w->topic,
                         .reason = w->worker.reason,
-                        .topic_id = p->topic_id,
-                        .partition = p->number,
+                        .topic_id = w->worker.topic_id,
+                        .partition = w->worker.number,
                         .forwards = w->forwards,
                         .state = w->worker.state,
                         .position = end,
-                        .end = w->forwards ? end : p->link.source_end,
+                        .end = w->forwards ? end : w->worker.progress.source_end,
                         .outcome = ""};
     if (w->forwards) row.position = held > start ? held : start;
     if (!w->forwards && row.state == CNK_LINK_PAUSED) row.end = -1; /* nobody asks the source */
@@ -92,29 +87,12 @@ cnk_link_row cnk_link_worker_row(const link_worker *w) {
     return row;
 }
 
-/* Each drop frees a little space, so such a backlog counts as full until half of it is sent. */
-bool cnk_link_worker_explain_backlog(const link_worker *w, uint64_t bytes, char ret_text[CNK_LINK_REASON_BYTES]) {
-    const cnk_partition *p = w->worker.partition;
-    const uint64_t max = p->link.backlog_max;
-    const bool is_full = bytes > max / 2 && (bytes >= max || (p->link.drops && p->link.full));
-    const char *effect = p->link.drops ? "its oldest records are dropped" : "new records are refused";
-
-    ret_text[0] = '\0';
-    if (is_full)
-        snprintf(ret_text, CNK_LINK_REASON_BYTES, "a backlog of topic %s has reached backlog.bytes, so %s", w->topic,
-                 effect);
-    else if (bytes > max / 100 * BACKLOG_HIGH_PERCENT)
-        snprintf(ret_text, CNK_LINK_REASON_BYTES,
-                 "a backlog of topic %s is above %d %% of backlog.bytes. At that limit, %s", w->topic,
-                 BACKLOG_HIGH_PERCENT, effect);
-    return is_full;
-}
-
 /* A full backlog stays an error after its producers have given up. That error covers its drops while it lasts. */
 static void raise_problems(link_worker *w) {
-    cnk_problems *problems = w->worker.link->shard->broker->options.problems;
+    cnk_problems *problems = w->worker.link->broker_options->problems;
     char text[CNK_LINK_REASON_BYTES];
-    const bool is_full = cnk_link_worker_explain_backlog(w, w->backlog_bytes, text);
+    const bool is_full =
+        cnk_link_partition_explain_backlog(w->worker.partition, w->topic, w->backlog_bytes, text, sizeof text);
 
     if (text[0])
         cnk_problem_raise(problems, is_full ? CNK_PROBLEM_BACKLOG_FULL : CNK_PROBLEM_BACKLOG_HIGH, w->topic,
@@ -178,7 +156,7 @@ static void stop(link_worker *w) {
     w->direction = NULL;
     direction->stop(&w->worker);
     w->worker.own = NULL;
-    w->worker.partition->link.source_end = -1;
+    w->worker.progress.source_end = -1;
     if (w->forwards) atomic_fetch_sub(&w->worker.link->links->forwarded, 1);
 }
 
@@ -191,7 +169,7 @@ static void say_unconfigured(link_worker *w) {
         cnk_link_worker_say(
             &w->worker, CNK_LINK_UNCONFIGURED,
             "node %d lacks the option link.%s.bootstrap.servers. Restart it with the link's options, %s",
-            (int)local->link.shard->broker->options.node_id, name,
+            (int)local->link.broker_options->node_id, name,
             w->forwards ? "or run 'chronik-ctl link remove'" : "or promote the topic with --force");
     else if (w->forwards)
         cnk_link_worker_say(&w->worker, CNK_LINK_UNCONFIGURED,
@@ -219,24 +197,27 @@ void cnk_link_workers_update(link_local *local, bool changed) {
     CNK_LIST_EACH (node, &local->workers) update(CNK_CONTAINER(node, link_worker, node), changed);
 }
 
-int cnk_link_worker_open(link_shard *s, cnk_partition *p, const cnk_meta_topic *topic) {
+link_worker *cnk_link_worker_open(link_shard *s, const cnk_link_lead *lead) {
+    const cnk_meta_topic *topic = lead->topic;
     link_worker *w = cnk_calloc(1, sizeof *w + topic->name_len + 1);
-    if (!w) return CHRONIK_ENOMEM;
+    if (!w) return NULL;
     memcpy(w->topic, topic->name, topic->name_len);
     snprintf(w->link_name, sizeof w->link_name, "%s", cnk_meta_link_of(topic) ? cnk_meta_link_of(topic) : "");
     link_local *local = &s->locals[cnk_link_index(s->links, w->link_name)];
-    w->worker = (cnk_link_worker){.link = &local->link, .partition = p, .topic = w->topic};
+    w->worker = (cnk_link_worker){.link = &local->link,
+                                  .partition = lead->partition,
+                                  .topic = w->topic,
+                                  .topic_id = topic->id,
+                                  .number = lead->number,
+                                  .progress = {.source_end = -1}};
     w->serial = ++s->workers_made;
-    w->forwards = p->link.mark == CNK_TOPIC_FORWARDED;
+    w->forwards = lead->forwards;
     cnk_list_push_back(&local->workers, &w->node);
-    p->link.worker = w;
     update(w, true);
-    return 0;
+    return w;
 }
 
-void cnk_link_worker_close(link_worker *w) {
+void cnk_link_worker_retire(link_worker *w) {
     stop(w);
-    w->worker.partition->link.worker = NULL;
     cnk_list_remove(&w->node);
-    cnk_free(w);
 }

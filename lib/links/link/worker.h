@@ -9,8 +9,8 @@
 #ifndef CNK_LINK_WORKER_H
 #define CNK_LINK_WORKER_H
 
+#include "broker/core/link.h"
 #include "broker/kclient/kclient.h"
-#include "broker/request/link_partition.h"
 #include "links/link/forward_line.h"
 #include "links/link/status.h"
 #include "platform/conf/link_settings.h"
@@ -33,6 +33,7 @@ typedef struct cnk_link {
     cnk_links *links;
     const char *name;
     cnk_shard *shard;
+    const cnk_broker_options *broker_options;
     const chronik_io *io;
     const chronik_loop *loop;
     _Atomic uint64_t *calls_open;
@@ -67,6 +68,9 @@ typedef struct cnk_link_worker {
     cnk_link *link;
     cnk_partition *partition;
     const char *topic;
+    cnk_uuid topic_id;
+    int32_t number; /* of the partition */
+    cnk_link_progress progress;
     void *own; /* the direction's */
     cnk_link_state state;
     bool has_dropped; /* it has left out records without a command, and the problems do not say so yet */
