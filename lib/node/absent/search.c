@@ -1,7 +1,6 @@
 /* Stands in for searches, the indexer and Elasticsearch's API, after `configure --without-search`. Nobody reads or deletes the
  * splits that a full build has left. */
 #include "node/absent/refuse.h"
-#include "schemas/decode/guard.h"
 #include "search/elastic/routes.h"
 #include "search/indexer/copy_send.h"
 #include "search/indexer/erase.h"
@@ -34,12 +33,7 @@ int cnk_indexer_copy_serve(cnk_indexer *x, const cnk_asked *asked, cnk_reader qu
 void cnk_query_service_init(cnk_query_service *service, cnk_runtime *rt) { service->rt = rt; }
 void cnk_query_service_size(cnk_query_service *service, size_t processors) { (void)service, (void)processors; }
 void cnk_query_caches_drop(cnk_query_service *service) { (void)service; }
-
-/* A build may have the registry, whose metrics stand among those of searches. */
-void cnk_query_metrics_put(const cnk_query_service *all, cnk_writer *w) {
-    cnk_decode_metrics_put(all->rt->decode, w);
-    cnk_guard_metrics_put(all->rt->guard, w);
-}
+void cnk_query_metrics_put(const cnk_query_service *all, cnk_writer *w) { (void)all, (void)w; }
 
 int cnk_indexer_open(cnk_runtime *rt, size_t descriptors, cnk_indexer **ret_indexer) {
     *ret_indexer = NULL;

@@ -17,7 +17,6 @@
 #include "broker/core/undo.h"
 #include "broker/kafka/instances.h"
 #include "broker/oauth/oauth.h"
-#include "links/link/commands.h"
 #include "node/runtime/guards.h"
 #include "node/runtime/runtime.h"
 #include "node/runtime/state.h"
@@ -34,10 +33,6 @@
 #include "platform/http/server.h"
 #include "platform/problem/list.h"
 #include "replication/meta/tokens.h"
-#include "schemas/registry/registry.h"
-#include "search/query/metrics.h"
-#include "sql/executor/metrics.h"
-#include "sql/view/views.h"
 #include "storage/tier/slack.h"
 #include "storage/tier/space.h"
 #include "storage/tier/written.h"
@@ -692,12 +687,8 @@ void cnk_telemetry_metrics_put(cnk_telemetry *telemetry, cnk_writer *to) {
     put_written(to, telemetry, &t);
     put_store_lacking(to, telemetry);
     put_backup(to, telemetry);
-    cnk_query_metrics_put(telemetry->searches, to);
-    cnk_executor_metrics_put(telemetry->executor, to);
+    telemetry->put_parts(telemetry->rt, to);
     put_sql_port(to, &telemetry->transport->sql);
-    cnk_views_metrics_put(telemetry->views, to);
-    cnk_links_metrics_put(cnk_runtime_was_ready(telemetry->rt) ? telemetry->rt->links : NULL, to);
-    cnk_registry_metrics_put(telemetry->rt->registry, to);
     put_readers(to, &telemetry->rt->readers);
     if (cnk_runtime_was_ready(telemetry->rt))
         cnk_telemetry_metrics_topics(to, &m->topics, telemetry->rt->tier,

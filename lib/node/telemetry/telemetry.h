@@ -18,9 +18,8 @@ typedef struct cnk_unread_groups {
 typedef struct cnk_telemetry {
     cnk_runtime *rt;
     const struct cnk_transport *transport;
-    const struct cnk_query_service *searches;
-    const struct cnk_executor *executor;
-    const struct cnk_views *views;
+    /* Appends the metrics of the optional parts that the build has. */
+    void (*put_parts)(cnk_runtime *rt, cnk_writer *to);
     struct telemetry_tracing *tracing; /* span_export.c's; NULL: off */
     struct telemetry_tracing *pushes;  /* span_export.c's, for clients' metrics; NULL: off */
     struct telemetry_metrics *metrics; /* metrics.c's, kept from one scrape to the next; NULL: none yet */

@@ -17,6 +17,7 @@
 #include "node/transport/transport.h"
 #include "node/wiring/node.h"
 #include "node/wiring/option_rows.h"
+#include "node/wiring/parts.h"
 #include "node/wiring/shards.h"
 #include "node/wiring/survey.h"
 #include "platform/base/cancel.h"
@@ -109,11 +110,7 @@ static void wire(chronik_node *node) {
     cnk_query_service_init(&node->searches, rt);
     cnk_executor_init(&node->executor, rt, &node->searches);
     cnk_views_init(&node->views, rt, &node->executor);
-    node->telemetry = (cnk_telemetry){.rt = rt,
-                                      .transport = transport,
-                                      .searches = &node->searches,
-                                      .executor = &node->executor,
-                                      .views = &node->views};
+    node->telemetry = (cnk_telemetry){.rt = rt, .transport = transport, .put_parts = cnk_node_parts_metrics_put};
     node->rest = (cnk_api){.rt = rt,
                            .transport = transport,
                            .searches = &node->searches,

@@ -3,9 +3,14 @@
 
 #include <string.h>
 
+#include "links/link/commands.h"
 #include "node/runtime/state.h"
 #include "platform/base/parts.h"
+#include "schemas/decode/guard.h"
 #include "schemas/registry/image.h"
+#include "schemas/registry/registry.h"
+#include "search/query/metrics.h"
+#include "sql/executor/metrics.h"
 
 static bool is_searchable(const cnk_meta_topic *t) { return t->settings.searchable && !t->internal; }
 static bool is_view(const cnk_meta_topic *t) { return t->settings.view; }
@@ -52,4 +57,15 @@ void cnk_node_warn_of_parts(chronik_node *node) {
             cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "the topic %s %s, but %s. %s", topic->name, uses[i].use,
                             cnk_part_refusal(uses[i].part), uses[i].consequence);
     }
+}
+
+void cnk_node_parts_metrics_put(cnk_runtime *rt, cnk_writer *to) {
+    const chronik_node *node = cnk_runtime_node(rt);
+    cnk_query_metrics_put(&node->searches, to);
+    cnk_executor_metrics_put(&node->executor, to);
+    cnk_views_metrics_put(&node->views, to);
+    cnk_links_metrics_put(cnk_runtime_was_ready(rt) ? rt->links : NULL, to);
+    cnk_registry_metrics_put(rt->registry, to);
+    cnk_decode_metrics_put(rt->decode, to);
+    cnk_guard_metrics_put(rt->guard, to);
 }

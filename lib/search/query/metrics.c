@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "platform/base/prometheus.h"
-#include "schemas/decode/guard.h"
 #include "search/indexer/indexer.h"
 #include "search/query/query.h"
 
@@ -31,8 +30,6 @@ void cnk_query_metrics_put(const cnk_query_service *all, cnk_writer *w) {
                        "Records that searches have read to find replaced documents.", cnk_counter_get(&all->keys_read));
     cnk_prometheus_one(w, "chronik_search_key_cache_bytes", "gauge",
                        "Memory that spares repeated searches this reading.", all->keys.bytes);
-    cnk_decode_metrics_put(all->rt->decode, w);
-    cnk_guard_metrics_put(all->rt->guard, w);
     const cnk_indexer *index = all->indexer;
     cnk_prometheus_one(w, "chronik_search_index_cache_bytes", "gauge", "Memory of the splits that are kept open.",
                        index ? index->cache.bytes : 0);
