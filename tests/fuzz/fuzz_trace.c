@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "platform/trace/trace.h"
+#include "storage/record/trace_parents.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,6 +8,7 @@
 #include "platform/codec/codec.h"
 #include "platform/trace/trace.h"
 #include "storage/record/record.h"
+#include "storage/record/trace_parents.h"
 
 #define IDS "-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-" /* W3C's example */
 

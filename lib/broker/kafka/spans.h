@@ -3,7 +3,7 @@
 #define CNK_KAFKA_SPANS_H
 
 #include "broker/kafka/internal.h"
-#include "platform/trace/trace.h"
+#include "storage/record/trace_parents.h"
 
 static inline cnk_tracer *cnk_kafka_tracer(const cnk_kafka_request *r) { return r->conn->kafka->options.tracer; }
 

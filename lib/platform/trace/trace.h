@@ -4,20 +4,15 @@
 #ifndef CNK_TRACE_TRACE_H
 #define CNK_TRACE_TRACE_H
 
-#include <sys/uio.h>
-
 #include <chronik/error.h>
 
 #include "platform/base/bytes.h"
 
 enum {
-    CNK_TRACE_QUEUE_BYTES = 3 << 20,    /* of spans that wait; collectors often take no more than 4 MiB at once */
-    CNK_TRACE_TEXT_BYTES = 256,         /* of a span's text; a longer one is cut */
-    CNK_TRACE_SPAN_BYTES = 4096,        /* of an encoded span */
-    CNK_TRACE_PARENTS_MAX = 64,         /* that one request joins */
-    CNK_TRACE_SCAN_BYTES = 2 << 20,     /* bytes of a request's batches that are searched for parents */
-    CNK_TRACE_OPENED_BYTES = 256 << 10, /* bytes that are decompressed for that search */
-    CNK_TRACE_PAIR_BYTES = 4096         /* of a name with its value, in a setting */
+    CNK_TRACE_QUEUE_BYTES = 3 << 20, /* of spans that wait; collectors often take no more than 4 MiB at once */
+    CNK_TRACE_TEXT_BYTES = 256,      /* of a span's text; a longer one is cut */
+    CNK_TRACE_SPAN_BYTES = 4096,     /* of an encoded span */
+    CNK_TRACE_PAIR_BYTES = 4096      /* of a name with its value, in a setting */
 };
 
 /* ---- settings.c ---------------------------------------------------------------------------------------------------- */
@@ -48,25 +43,9 @@ typedef struct cnk_trace_parent {
 /* Parses a traceparent header (W3C Trace Context). Returns false if it is invalid. */
 bool cnk_trace_parent_read(cnk_text traceparent, cnk_trace_parent *ret_parent);
 
-/* The sampled parents that the records of one request name, each once for each part of the request. Zeroed at first. */
-typedef struct cnk_trace_parents {
-    size_t count, scanned_bytes, opened_bytes;
-    bool any; /* a record names a parent, sampled or not */
-    struct cnk_trace_found {
-        cnk_trace_parent parent;
-        uint32_t part;
-        int64_t offset; /* of the first record that names it, as its batch says */
-    } at[CNK_TRACE_PARENTS_MAX];
-} cnk_trace_parents;
+/* ---- tracer.c ------------------------------------------------------------------------------------------------------ */
 
 typedef struct cnk_tracer cnk_tracer;
-
-/* Adds the parents of the batches in `slices`, from an offset on. The batches may be damaged; the search ends there, or
- * at its limits. */
-void cnk_trace_parents_find(cnk_trace_parents *found, const cnk_tracer *tracer, uint32_t part,
-                            const struct iovec *slices, size_t slice_count, int64_t from_offset);
-
-/* ---- tracer.c ------------------------------------------------------------------------------------------------------ */
 
 typedef struct cnk_tracer_options { /* copied */
     cnk_sampler sampler;
