@@ -269,8 +269,8 @@ ABSENT      := $(WITHOUT) $(if $(filter http registry,$(WITHOUT)),gateway)
 # These go with the second of two parts.
 if_both      = $(if $(filter-out $(WITHOUT),$(1)),,$(2))
 OF_PAIRS    := $(call if_both,search sql,search/*/* schemas/decode/scan) $(call if_both,search http,node/api/append node/api/recall)
-# The option sql.columns, and the records that HTTP reads, need these in any build.
-OF_ALL      := sql/engine/pg_types sql/engine/lexer search/query/put search/match/date search/match/text
+# The records that HTTP reads need these in any build.
+OF_ALL      := search/query/put search/match/date search/match/text
 lib_files    = $(wildcard $(1:%=lib/%.c))
 OMITTED     := $(filter-out $(call lib_files,$(OF_ALL)),$(call lib_files,node/absent/* $(foreach part,$(ABSENT),$(OF_$(part))) $(OF_PAIRS)))
 

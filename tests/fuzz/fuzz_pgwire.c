@@ -1,7 +1,8 @@
 /* What a client sends to sql.port: a byte that says whether a first message follows, and messages. Each is read as its handler
  * would. An error has a sentence, and a parameter that is accepted comes back the same from its binary form. */
 #include "platform/base/assert.h"
-#include "sql/engine/pg_types.h"
+#include "platform/sql_syntax/pg_types.h"
+#include "sql/engine/datum.h"
 #include "sql/pgwire/settings.h"
 #include "sql/pgwire/value.h"
 

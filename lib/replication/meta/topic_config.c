@@ -12,6 +12,7 @@
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/codec/codec.h"
+#include "platform/sql_syntax/pg_types.h"
 #include "replication/meta/extensions.h"
 #include "replication/meta/group_settings.h"
 #include "replication/meta/internal.h"
@@ -21,7 +22,6 @@
 #include "replication/meta/tiering.h"
 #include "replication/meta/validation.h"
 #include "replication/meta/view_topic.h"
-#include "sql/engine/pg_types.h"
 
 #define ANY_LOW (-HUGE_VAL)
 #define ANY_HIGH HUGE_VAL

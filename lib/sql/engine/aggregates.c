@@ -3,10 +3,11 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "platform/sql_syntax/lexer.h"
 #include "sql/engine/arithmetic.h"
+#include "sql/engine/datum.h"
 #include "sql/engine/groups.h"
 #include "sql/engine/interval.h"
-#include "sql/engine/lexer.h"
 
 /* ---- sums ----------------------------------------------------------------------------------------------------------- */
 

@@ -2,7 +2,7 @@
 #ifndef CNK_SQL_BINDER_H
 #define CNK_SQL_BINDER_H
 
-#include "sql/engine/lexer.h"
+#include "platform/sql_syntax/lexer.h"
 #include "sql/engine/tree.h"
 
 /* Adds the statement's tables, columns and watches to the tree's catalog. */

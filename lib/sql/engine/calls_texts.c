@@ -4,9 +4,10 @@
 
 #include "platform/base/ascii.h"
 #include "platform/base/base64.h"
+#include "platform/sql_syntax/lexer.h"
 #include "search/match/text.h"
 #include "sql/engine/call.h"
-#include "sql/engine/lexer.h"
+#include "sql/engine/datum.h"
 #include "sql/engine/nested.h"
 #include "sql/engine/strings.h"
 

@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "platform/base/edit_distance.h"
+#include "platform/sql_syntax/lexer.h"
 #include "sql/engine/guess.h"
-#include "sql/engine/lexer.h"
 #include "sql/engine/sample.h"
 
 static const char *const parts[SQL_FIRST_FIELD] = {"_topic",         "_partition", "_offset",      "_timestamp",

@@ -89,13 +89,3 @@ cnk_text cnk_sql_trimmed(cnk_text text) {
     while (text.len > 0 && isspace(text.p[text.len - 1])) text.len--;
     return text;
 }
-
-bool cnk_sql_is_among(cnk_text word, const char *list) {
-    while (*list) {
-        size_t len = 0;
-        while (len < word.len && list[len] && list[len] != ' ' && tolower(list[len]) == tolower(word.p[len])) len++;
-        if (len == word.len && (!list[len] || list[len] == ' ')) return true;
-        for (list += len; *list && *list++ != ' ';) continue;
-    }
-    return false;
-}

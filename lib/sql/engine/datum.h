@@ -68,7 +68,5 @@ size_t cnk_sql_prefix_bytes(cnk_text text, int64_t characters);
 bool cnk_sql_boolean_read(cnk_text text, bool *ret);
 /* Drops the blanks at both ends. */
 cnk_text cnk_sql_trimmed(cnk_text text);
-/* Returns whether the word is one of the list's, which have a blank between them. Case is ignored. */
-bool cnk_sql_is_among(cnk_text word, const char *list);
 
 #endif

@@ -1,8 +1,8 @@
 /* A table's fields include nested ones. They are apart from the facts, since they decide no name. */
 #include "sql/engine/declared.h"
 
+#include "platform/sql_syntax/pg_types.h"
 #include "sql/engine/datum.h"
-#include "sql/engine/pg_types.h"
 #include "sql/engine/times.h"
 
 enum { FIELDS_MAX = 2000, DEPTH_MAX = 8 }; /* of the sample's members. Others leave as text */

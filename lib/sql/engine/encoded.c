@@ -4,8 +4,8 @@
  *     `tag` 8 · length of the hidden parts 4 · these, in the form of headers · the decoded value */
 #include "sql/engine/encoded.h"
 
+#include "platform/sql_syntax/lexer.h"
 #include "search/match/values.h"
-#include "sql/engine/lexer.h"
 #include "sql/engine/walk.h"
 
 enum { STEPS_MAX = 2000 }; /* for one operand, since tables of WITH may have exponentially many paths */

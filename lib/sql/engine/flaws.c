@@ -5,11 +5,11 @@
 #include <stdio.h>
 
 #include "platform/base/edit_distance.h"
+#include "platform/sql_syntax/lexer.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/equalities.h"
 #include "sql/engine/feed.h"
 #include "sql/engine/guess.h"
-#include "sql/engine/lexer.h"
 #include "sql/engine/warnings.h"
 
 /* ---- records -------------------------------------------------------------------------------------------------------- */

@@ -1,8 +1,8 @@
 /* Facts only grow, and each refutation adds to them. So the runs of a statement end. */
 #include "sql/engine/guess.h"
 
+#include "platform/sql_syntax/lexer.h"
 #include "sql/engine/declared.h"
-#include "sql/engine/lexer.h"
 
 enum { FACTS_MAX = 4096 };
 

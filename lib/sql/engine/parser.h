@@ -3,7 +3,7 @@
 #ifndef CNK_SQL_PARSER_H
 #define CNK_SQL_PARSER_H
 
-#include "sql/engine/lexer.h"
+#include "platform/sql_syntax/lexer.h"
 #include "sql/engine/tree.h"
 
 /* The tree has its budget, text and dialect. */

@@ -3,8 +3,8 @@
 
 #include <inttypes.h>
 
+#include "platform/sql_syntax/pg_types.h"
 #include "sql/engine/declared.h"
-#include "sql/engine/pg_types.h"
 
 /* ---- texts of ours -------------------------------------------------------------------------------------------------- */
 

@@ -1,8 +1,8 @@
 /* The functions and types of PostgreSQL's catalog. Each becomes a constant or an ordinary expression while it is parsed. */
 #include <inttypes.h>
 
+#include "platform/sql_syntax/pg_types.h"
 #include "sql/engine/pg_forms.h"
-#include "sql/engine/pg_types.h"
 
 typedef struct expansion {
     const char *names, *text;

@@ -3,10 +3,10 @@
  * A topic's columns cost a sample. So a condition on the topic's name or oid spares the other topics. SQLite still checks it. */
 #include "platform/base/crc32c.h"
 #include "platform/base/json_writer.h"
+#include "platform/sql_syntax/pg_types.h"
 #include "sql/engine/binder.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/pg_forms.h"
-#include "sql/engine/pg_types.h"
 #include "sql/engine/typer.h"
 
 enum { OID_OF_COLLATION_C = 950 };

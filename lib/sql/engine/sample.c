@@ -1,11 +1,11 @@
 /* The newest records give a table its first facts, and so the columns of `*`. */
 #include "sql/engine/sample.h"
 
+#include "platform/sql_syntax/pg_types.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/feed.h"
 #include "sql/engine/fields.h"
 #include "sql/engine/guess.h"
-#include "sql/engine/pg_types.h"
 #include "sql/engine/stored_types.h"
 #include "sql/engine/tree.h"
 

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 
 #include "platform/base/assert.h"
+#include "platform/sql_syntax/lexer.h"
 #include "sql/engine/convert.h"
 #include "sql/engine/datum.h"
 #include "sql/engine/functions.h"
@@ -13,7 +14,6 @@
 #include "sql/engine/once.h"
 #include "sql/engine/plan.h"
 #include "sql/engine/runtime.h"
-#include "sql/engine/lexer.h"
 #include "sql/engine/ways.h"
 
 enum { EXPRESSION_DEPTH_MAX = 400, PARAMETERS_MAX = 32766, ARGUMENTS_MAX = 127, PROGRESS_STEPS = 16, STEP_NS = 10 };

@@ -1,10 +1,10 @@
 /* Finds the type under which a result leaves the port. For the type any it follows the expression back to its fields, and
  * collects the kinds of their sampled values. Text holds every value, so it stands for all doubt. */
+#include "platform/sql_syntax/pg_types.h"
 #include "sql/engine/binder.h"
 #include "sql/engine/calls.h"
 #include "sql/engine/datum.h"
 #include "sql/engine/declared.h"
-#include "sql/engine/pg_types.h"
 #include "sql/engine/typer.h"
 
 #define KIND(type) (1u << SQL_TYPE_##type)

@@ -6,10 +6,10 @@
 
 #include "platform/base/crc32c.h"
 #include "platform/base/put.h"
+#include "platform/sql_syntax/lexer.h"
+#include "platform/sql_syntax/pg_types.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/guess.h"
-#include "sql/engine/lexer.h"
-#include "sql/engine/pg_types.h"
 
 enum { HEAD_BYTES = sizeof "01234567: " };
 

@@ -4,7 +4,7 @@
 
 #include "sql/engine/types.h"
 
-enum { SQL_SESSION_KEYS_MAX = 16, SQL_CONDITIONS_MAX = 16, SQL_STAR_FIELDS_MAX = 500, SQL_NAME_BYTES_MAX = 255 };
+enum { SQL_SESSION_KEYS_MAX = 16, SQL_CONDITIONS_MAX = 16 };
 
 enum { /* places in a row */
        SQL_TOPIC,

@@ -4,8 +4,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "platform/sql_syntax/lexer.h"
 #include "sql/engine/calls.h"
-#include "sql/engine/lexer.h"
 
 void cnk_sql_tree_place(sql_tree *t, const char *at, int *ret_line, int *ret_column) {
     int line = 1, column = 1;

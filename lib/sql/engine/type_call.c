@@ -1,12 +1,12 @@
 /* Functions, operators, aggregates and windows. This types their arguments and clauses. */
 #include <math.h>
 
+#include "platform/sql_syntax/lexer.h"
 #include "sql/engine/calls.h"
 #include "sql/engine/decimal.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/digits.h"
 #include "sql/engine/interval.h"
-#include "sql/engine/lexer.h"
 #include "sql/engine/plan.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/type_differences.h"

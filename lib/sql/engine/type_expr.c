@@ -1,10 +1,11 @@
 /* Literals, columns, conditions, CASE, casts and subqueries. */
 #include <stdlib.h>
 
+#include "platform/sql_syntax/lexer.h"
+#include "platform/sql_syntax/pg_types.h"
+#include "sql/engine/datum.h"
 #include "sql/engine/decimal.h"
-#include "sql/engine/lexer.h"
 #include "sql/engine/declared.h"
-#include "sql/engine/pg_types.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"

@@ -1,6 +1,6 @@
 /* Finds the row of calls.h for typed arguments, and builds its call. */
+#include "platform/sql_syntax/lexer.h"
 #include "sql/engine/declared.h"
-#include "sql/engine/lexer.h"
 #include "sql/engine/typer.h"
 
 /* Not inlined, since its arrays would lie in each frame of the recursion. The match lives in the pool. */

@@ -23,29 +23,8 @@
 #ifndef CNK_SQL_TYPES_H
 #define CNK_SQL_TYPES_H
 
+#include "platform/sql_syntax/pg_types.h"
 #include "sql/engine/value.h"
-
-typedef enum sql_type {
-    SQL_TYPE_NULL,    /* the word NULL */
-    SQL_TYPE_LITERAL, /* a quoted literal or a text parameter, which takes the type of its use */
-    SQL_TYPE_ANY,     /* a field */
-    SQL_TYPE_AMOUNT,  /* like any, but only a number, a time or an interval: the difference of two fields is one */
-    SQL_TYPE_BOOLEAN,
-    SQL_TYPE_INTEGER,
-    SQL_TYPE_NUMBER,
-    SQL_TYPE_DECIMAL,
-    SQL_TYPE_FLOAT,
-    SQL_TYPE_TEXT,
-    SQL_TYPE_BYTES,
-    SQL_TYPE_JSON,
-    SQL_TYPE_MILLIS,
-    SQL_TYPE_DATE,
-    SQL_TYPE_TIMESTAMP,
-    SQL_TYPE_TIMESTAMPTZ,
-    SQL_TYPE_TIME,
-    SQL_TYPE_INTERVAL,
-    SQL_TYPE_COUNT
-} sql_type;
 
 typedef enum sql_use {
     SQL_USE_VALUE, /* for an argument or a branch. It loses nothing: 1.5 is no integer */

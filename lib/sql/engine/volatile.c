@@ -8,8 +8,8 @@
  *
  * A draw is a volatile call, or a correlated subquery with one. Its copies have the same place in the statement.
  * A draw without copies stays where it is, and costs nothing more. */
+#include "platform/sql_syntax/lexer.h"
 #include "sql/engine/hashed.h"
-#include "sql/engine/lexer.h"
 #include "sql/engine/once.h"
 #include "sql/engine/rewrite.h"
 #include "sql/engine/typer.h"

@@ -4,8 +4,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "platform/sql_syntax/lexer.h"
 #include "sql/engine/hashed.h"
-#include "sql/engine/lexer.h"
 #include "sql/engine/memo.h"
 
 typedef enum level { ANY, OR, AND, NOT, EQUAL, LESS, BITS, SUM, PRODUCT, CONCAT, COLLATE, SIGN, OPERAND } level;

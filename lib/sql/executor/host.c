@@ -1,8 +1,8 @@
 /* See host.h. */
 #include "sql/executor/host.h"
 
+#include "platform/sql_syntax/pg_types.h"
 #include "replication/meta/view_topic.h"
-#include "sql/engine/pg_types.h"
 #include "sql/engine/stored_types.h"
 #include "sql/executor/cursor.h"
 #include "sql/executor/run.h"

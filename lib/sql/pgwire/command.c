@@ -3,7 +3,8 @@
 
 #include <stdio.h>
 
-#include "sql/engine/pg_types.h"
+#include "platform/sql_syntax/pg_types.h"
+#include "sql/engine/datum.h"
 
 cnk_text cnk_pgwire_statement_take(cnk_text *script) {
     sql_lexer l = cnk_sql_lex(*script);

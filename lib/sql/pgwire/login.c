@@ -15,8 +15,8 @@
 #include "platform/base/base64.h"
 #include "platform/base/mem.h"
 #include "platform/base/put.h"
+#include "platform/sql_syntax/lexer.h"
 #include "replication/meta/users.h"
-#include "sql/engine/lexer.h"
 #include "sql/executor/executor.h"
 
 #define REQUEST_HEAD "POST /_sql HTTP/1.1\r\nHost: localhost\r\n"

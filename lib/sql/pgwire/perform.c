@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "sql/engine/pg_types.h"
+#include "platform/sql_syntax/pg_types.h"
 #include "sql/executor/snapshot.h"
 #include "sql/pgwire/copy.h"
 #include "sql/pgwire/prepared.h"

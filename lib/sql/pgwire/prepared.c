@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "sql/engine/pg_types.h"
+#include "platform/sql_syntax/pg_types.h"
 #include "sql/pgwire/value.h"
 
 static pgwire_statement *lookup(const pgwire_connection *c, const char *name) {

@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "platform/base/error.h"
+#include "platform/sql_syntax/pg_types.h"
 #include "sql/engine/datum.h"
-#include "sql/engine/pg_types.h"
 #include "sql/engine/reading.h"
 #include "sql/executor/host.h"
 #include "sql/pgwire/value.h"

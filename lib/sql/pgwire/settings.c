@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "sql/engine/lexer.h"
+#include "platform/sql_syntax/lexer.h"
 
 #define ONE_LEVEL "For a snapshot, write BEGIN ISOLATION LEVEL REPEATABLE READ"
 

@@ -16,9 +16,10 @@
 #include <math.h>
 
 #include "platform/base/put.h"
+#include "platform/sql_syntax/pg_types.h"
+#include "sql/engine/datum.h"
 #include "sql/engine/decimal.h"
 #include "sql/engine/interval.h"
-#include "sql/engine/pg_types.h"
 #include "sql/engine/reading.h"
 
 #define YEAR_2000 (10957 * SQL_DAY)

@@ -1,7 +1,7 @@
 /* The numbers are those of PostgreSQL's catalog, which drivers have built in. */
-#include "sql/engine/pg_types.h"
+#include "platform/sql_syntax/pg_types.h"
 
-#include "sql/engine/table.h"
+#include <string.h>
 
 /* Results leave under the first row of their type. */
 static const sql_pg_type types[] = {

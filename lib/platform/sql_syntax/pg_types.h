@@ -2,9 +2,34 @@
 #ifndef CNK_SQL_PG_TYPES_H
 #define CNK_SQL_PG_TYPES_H
 
-#include "sql/engine/lexer.h"
+#include "platform/sql_syntax/lexer.h"
 
 #define SQL_COLUMNS_OPTION "sql.columns"
+
+enum { SQL_STAR_FIELDS_MAX = 500, SQL_NAME_BYTES_MAX = 255 };
+
+/* sql/engine/types.h describes the values of each type. */
+typedef enum sql_type {
+    SQL_TYPE_NULL,    /* the word NULL */
+    SQL_TYPE_LITERAL, /* a quoted literal or a text parameter, which takes the type of its use */
+    SQL_TYPE_ANY,     /* a field */
+    SQL_TYPE_AMOUNT,  /* like any, but only a number, a time or an interval: the difference of two fields is one */
+    SQL_TYPE_BOOLEAN,
+    SQL_TYPE_INTEGER,
+    SQL_TYPE_NUMBER,
+    SQL_TYPE_DECIMAL,
+    SQL_TYPE_FLOAT,
+    SQL_TYPE_TEXT,
+    SQL_TYPE_BYTES,
+    SQL_TYPE_JSON,
+    SQL_TYPE_MILLIS,
+    SQL_TYPE_DATE,
+    SQL_TYPE_TIMESTAMP,
+    SQL_TYPE_TIMESTAMPTZ,
+    SQL_TYPE_TIME,
+    SQL_TYPE_INTERVAL,
+    SQL_TYPE_COUNT
+} sql_type;
 
 enum {
     SQL_OID_CHAR = 18,

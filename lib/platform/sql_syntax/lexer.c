@@ -1,5 +1,7 @@
 /* Tokens. Digits are a word, and each sign is one byte; a quote that is never closed is a sign that reaches to the end. */
-#include "sql/engine/lexer.h"
+#include "platform/sql_syntax/lexer.h"
+
+#include <string.h>
 
 static bool is_letter(char c) {
     return (uint8_t)c >= 128 || c == '_' || c == '$' || (c >= '0' && c <= '9') || ((c | 32) >= 'a' && (c | 32) <= 'z');
@@ -61,6 +63,18 @@ bool cnk_sql_same_name(cnk_text a, cnk_text b) {
     for (size_t i = 0; i < a.len; i++)
         if (cnk_sql_lower(a.p[i]) != cnk_sql_lower(b.p[i])) return false;
     return true;
+}
+
+bool cnk_sql_is_among(cnk_text word, const char *list) {
+    while (*list) {
+        size_t len = 0;
+        while (len < word.len && list[len] && list[len] != ' ' &&
+               cnk_sql_lower(list[len]) == cnk_sql_lower(word.p[len]))
+            len++;
+        if (len == word.len && (!list[len] || list[len] == ' ')) return true;
+        for (list += len; *list && *list++ != ' ';) continue;
+    }
+    return false;
 }
 
 bool cnk_sql_lex_take(sql_lexer *l, const char *words) {

@@ -2,7 +2,7 @@
 #ifndef CNK_SQL_LEXER_H
 #define CNK_SQL_LEXER_H
 
-#include "sql/engine/datum.h"
+#include "platform/base/bytes.h"
 
 typedef enum sql_token_kind { SQL_END, SQL_WORD, SQL_QUOTED, SQL_STRING, SQL_SIGN } sql_token_kind;
 
@@ -33,6 +33,8 @@ bool cnk_sql_lex_number(sql_lexer *l, cnk_text *ret_number);
 void cnk_sql_lex_move(sql_lexer *l, const char *to);
 /* Returns whether two names are equal. The case of ASCII letters does not matter. */
 bool cnk_sql_same_name(cnk_text a, cnk_text b);
+/* Returns whether the word is one of the list's, which have a blank between them. Case is ignored. */
+bool cnk_sql_is_among(cnk_text word, const char *list);
 /* Converts A to Z to lower case, and returns any other value unchanged. */
 static inline int cnk_sql_lower(int c) { return c >= 'A' && c <= 'Z' ? c + 32 : c; }
 
