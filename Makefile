@@ -258,7 +258,7 @@ $(B)/calls.portable $(B)/calls.native:
 
 # The folders and modules of each part that configure can leave out. Then lib/node/absent/PART.c stands in for them.
 OF_sql      := sql/*/*
-OF_search   := search/query/* search/indexer/* search/elastic/* schemas/decode/split
+OF_search   := search/query/* search/indexer/* search/elastic/*
 OF_registry := schemas/*/*
 OF_links    := links/*/*
 OF_testkit  := testkit/*/*
@@ -268,7 +268,7 @@ OF_gateway  := http/gateway/*
 ABSENT      := $(WITHOUT) $(if $(filter http registry,$(WITHOUT)),gateway)
 # These go with the second of two parts.
 if_both      = $(if $(filter-out $(WITHOUT),$(1)),,$(2))
-OF_PAIRS    := $(call if_both,search sql,search/*/* schemas/decode/scan) $(call if_both,search http,node/api/append node/api/recall)
+OF_PAIRS    := $(call if_both,search sql,search/*/*) $(call if_both,search http,node/api/append node/api/recall)
 # The records that HTTP reads need these in any build.
 OF_ALL      := search/query/put search/match/date search/match/text
 lib_files    = $(wildcard $(1:%=lib/%.c))

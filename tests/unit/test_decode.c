@@ -1,8 +1,8 @@
 /* Selections against whole records, the lists of schemas in splits, and failed allocations. */
 #include <check.h>
 
-#include "schemas/decode/split.h"
 #include "schemas/schema/resolve.h"
+#include "search/indexer/split_schemas.h"
 #include "unit/decode_fixture.h"
 
 #define BYTES(text) (text), sizeof(text) - 1

@@ -3,7 +3,6 @@
 
 #include "platform/base/assert.h"
 #include "platform/base/base64.h"
-#include "search/match/values.h"
 
 enum { SCHEMA_BYTES_MAX = 4 << 20, DEPTH_MAX = 64, ARENA_CHUNK_BYTES = 16 << 10 };
 enum { BASE64_BYTES_MAX = CNK_SCHEMA_DECIMAL_BYTES_MAX / 3 * 4 };
@@ -83,10 +82,29 @@ void cnk_connect_free(cnk_connect *c) {
     c->root = NULL;
 }
 
+/* Removes white space and the word from the text's start. Returns false, and leaves the text, if no such word is there. */
+static bool take_word(cnk_text *json, const char *word) {
+    const char *p = json->p, *end = p + json->len;
+    while (p < end && (*p == ' ' || *p == '\n' || *p == '\r' || *p == '\t')) p++;
+
+    for (; *word; word++, p++)
+        if (p == end || *p != *word) return false;
+
+    *json = (cnk_text){p, (size_t)(end - p)};
+    return true;
+}
+
+bool cnk_search_begins_envelope(cnk_text json) {
+    static const char schema[] = "\"schema\"";
+    if (!take_word(&json, "{")) return false;
+
+    return take_word(&json, schema) ||
+           (take_word(&json, "\"payload\"") && memmem(json.p, json.len, schema, sizeof schema - 1));
+}
+
 static bool take_name(cnk_text *rest, const char *before, const char *name) {
     cnk_text text = *rest;
-    if (!cnk_search_take_word(&text, before) || !cnk_search_take_word(&text, name) || !cnk_search_take_word(&text, ":"))
-        return false;
+    if (!take_word(&text, before) || !take_word(&text, name) || !take_word(&text, ":")) return false;
 
     *rest = text;
     return true;
@@ -107,7 +125,7 @@ static int take_schema(cnk_connect *c, cnk_text *rest) {
         *rest = (cnk_text){text.p + c->schema.len, text.len - c->schema.len};
         return 1;
     }
-    if (!cnk_search_take_word(&(cnk_text){text.p, text.len}, "{") || !take_value(rest, SCHEMA_BYTES_MAX)) return 0;
+    if (!take_word(&(cnk_text){text.p, text.len}, "{") || !take_value(rest, SCHEMA_BYTES_MAX)) return 0;
 
     cnk_connect_free(c);
     cnk_arena_init(&c->arena, ARENA_CHUNK_BYTES, 0);

@@ -4,6 +4,7 @@
 #define CNK_DECODE_CONNECT_H
 
 #include "schemas/schema/avro.h"
+#include "storage/record/record.h"
 
 #define CNK_CONNECT_PAYLOAD "payload"
 
@@ -36,7 +37,24 @@ typedef struct cnk_connect { /* zeroed at first; it has the last schema */
     uint64_t generation; /* counts the schemas */
 } cnk_connect;
 
-/* Reads the schema of bytes that begin like an envelope (search/match/values.h) into c->root. Returns 1; 0: they have none; or ENOMEM. */
+/* Returns whether an object begins with the member "schema", or begins with "payload" and names a schema later. */
+bool cnk_search_begins_envelope(cnk_text json);
+
+/* Returns whether a key or value may be Kafka Connect's JSON with a schema. `len` may be negative. */
+static inline bool cnk_search_is_envelope(const void *bytes, int64_t len) {
+    const char *p = bytes;
+    if (len < (int64_t)sizeof "{\"schema\":") return false;
+
+    const bool may_be = p[0] == '{' ? p[1] != '"' || p[2] == 's' || p[2] == 'p' : p[0] >= '\t' && p[0] <= ' ';
+    return may_be && cnk_search_begins_envelope((cnk_text){p, (size_t)len});
+}
+
+/* Returns whether the record's key or value may be. */
+static inline bool cnk_search_has_envelope(const cnk_record *r) {
+    return cnk_search_is_envelope(r->value, r->value_len) || cnk_search_is_envelope(r->key, r->key_len);
+}
+
+/* Reads the schema of bytes that begin like an envelope into c->root. Returns 1; 0: they have none; or ENOMEM. */
 int cnk_connect_find(cnk_connect *c, cnk_text json);
 /* Appends the converted envelope of the last find. Returns false if it is damaged; the writer may have an error too. */
 bool cnk_connect_write(const cnk_connect *c, cnk_text json, cnk_writer *to);

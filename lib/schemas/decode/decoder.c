@@ -1,11 +1,9 @@
 /* See decoder.h. */
 #include "schemas/decode/decoder.h"
 
+#include "schemas/decode/hidden.h"
 #include "schemas/decode/renames.h"
 #include "schemas/schema/proto.h"
-#include "search/match/hidden.h"
-#include "search/match/search.h"
-#include "search/match/values.h"
 
 enum { TEXT_KEPT_BYTES = 1 << 20 };
 
@@ -59,9 +57,9 @@ static void empty(cnk_writer *w) {
 }
 
 static int pad(cnk_writer *w) {
-    if (w->error || cnk_writer_reserve(w, CNK_QUERY_PADDING_BYTES)) return CHRONIK_ENOMEM;
+    if (w->error || cnk_writer_reserve(w, CNK_DECODE_PADDING_BYTES)) return CHRONIK_ENOMEM;
 
-    memset(w->data + w->len, 0, CNK_QUERY_PADDING_BYTES);
+    memset(w->data + w->len, 0, CNK_DECODE_PADDING_BYTES);
     return 0;
 }
 

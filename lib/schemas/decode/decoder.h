@@ -9,12 +9,14 @@
 
 /* A few bytes can stand for a million values. So callers let others have a turn by `work`, not by the bytes read. */
 enum { CNK_DECODE_JOB_WORK = 32 << 20 };
+/* Zeros behind a decoded text, so that its reader may load whole blocks. */
+enum { CNK_DECODE_PADDING_BYTES = 96 };
 
 typedef struct cnk_decode_part { /* the key or value at hand */
     cnk_decode_entry *entry;     /* NULL: it names no schema */
     cnk_decode_problem problem;
     cnk_connect envelope;
-    cnk_writer text;   /* with CNK_QUERY_PADDING_BYTES behind it */
+    cnk_writer text;   /* with CNK_DECODE_PADDING_BYTES behind it */
     cnk_writer hidden; /* a cnk_text for each of the stored bytes' parts that the text does not show */
 } cnk_decode_part;
 
@@ -27,7 +29,7 @@ typedef struct cnk_decoder { /* zeroed at first */
     const void *wants_arg;
     /* May be set after the begin. A string keeps its quotes, and 8 bytes are a frame only if TOPIC-value exists. */
     bool is_strict;
-    /* May be set after the begin. A decoded record's headers also have the bytes that its JSON hides (search/match/hidden.h). */
+    /* May be set after the begin. A decoded record's headers also have the bytes that its JSON hides (hidden.h). */
     bool is_for_search;
     /* the record at hand */
     cnk_decode_frame frames[CNK_DECODE_PARTS];

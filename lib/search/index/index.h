@@ -37,7 +37,7 @@ typedef struct cnk_split_place { /* what a split is about */
     uint64_t text;     /* bytes of its records */
 } cnk_split_place;
 
-/* The schemas that a split's records name. decode/split.c has the meaning of a row. */
+/* The schemas that a split's records name. indexer/split_schemas.c has the meaning of a row. */
 typedef struct cnk_split_schemas {
     const uint8_t *rows; /* of CNK_SPLIT_SCHEMA_BYTES */
     uint32_t count;

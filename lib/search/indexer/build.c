@@ -10,12 +10,12 @@
 #include "platform/base/mem.h"
 #include "platform/problem/list.h"
 #include "schemas/decode/decoder.h"
-#include "schemas/decode/split.h"
 #include "search/indexer/coverage.h"
 #include "search/indexer/files.h"
 #include "search/indexer/gaps.h"
 #include "search/indexer/indexer.h"
 #include "search/indexer/jobs.h"
+#include "search/indexer/split_schemas.h"
 #include "search/indexer/work.h"
 #include "storage/log/batch_reader.h"
 

@@ -4,10 +4,10 @@
 #include "search/indexer/lookup.h"
 
 #include "platform/base/mem.h"
-#include "schemas/decode/split.h"
 #include "search/indexer/cache.h"
 #include "search/indexer/coverage.h"
 #include "search/indexer/files.h"
+#include "search/indexer/split_schemas.h"
 
 enum {
     RANGES_FIRST = 16,

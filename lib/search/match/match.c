@@ -1,5 +1,6 @@
 /* Judges one record. Its values are looked at one by one (values.c), each by all conditions that it could meet; then the tree decides. What has
  * been met stands in bits, so no tree is made of JSON, and a record may have any number of values. */
+#include "schemas/decode/hidden.h"
 #include "search/match/query.h"
 
 #include <string.h>
@@ -8,7 +9,6 @@
 #include "platform/base/list.h"
 #include "search/match/date.h"
 #include "search/match/dotted.h"
-#include "search/match/hidden.h"
 #include "search/match/values.h"
 
 typedef struct judge {

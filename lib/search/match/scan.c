@@ -1,5 +1,6 @@
 /* Goes through a batch. Where bytes are known that a match must have, they are looked for in all of its records at once, and those without them
  * are passed over. */
+#include "schemas/decode/connect.h"
 #include "search/match/query.h"
 
 #include "search/match/values.h"

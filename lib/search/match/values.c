@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "search/match/hidden.h"
+#include "schemas/decode/hidden.h"
 
 enum { SCHEMA_BYTES = 5 }; /* 0 and the number of a schema, before the value */
 
@@ -222,25 +222,6 @@ bool cnk_search_is_cut(const cnk_record *r) {
     while (len > 0 && r->value[len - 1] != '}' && cnk_is_blank(r->value[len - 1])) len--;
 
     return len > 0 && r->value[len - 1] != '}' && begins_as_object(json_in(r->value, len));
-}
-
-bool cnk_search_take_word(cnk_text *json, const char *word) {
-    const char *p = json->p, *end = p + json->len;
-    while (p < end && (*p == ' ' || *p == '\n' || *p == '\r' || *p == '\t')) p++;
-
-    for (; *word; word++, p++)
-        if (p == end || *p != *word) return false;
-
-    *json = (cnk_text){p, (size_t)(end - p)};
-    return true;
-}
-
-bool cnk_search_begins_envelope(cnk_text json) {
-    static const char schema[] = "\"schema\"";
-    if (!cnk_search_take_word(&json, "{")) return false;
-
-    return cnk_search_take_word(&json, schema) ||
-           (cnk_search_take_word(&json, "\"payload\"") && memmem(json.p, json.len, schema, sizeof schema - 1));
 }
 
 void cnk_search_walk_known(search_walk *w, const cnk_values *known) {

@@ -43,25 +43,6 @@ bool cnk_search_is_unreadable(const cnk_record *record);
 /* Returns whether the value begins as a JSON object and does not end as one. It parses nothing. */
 bool cnk_search_is_cut(const cnk_record *record);
 
-/* Removes white space and the word from the text's start. Returns false, and leaves the text, if no such word is there. */
-bool cnk_search_take_word(cnk_text *json, const char *word);
-/* Returns whether an object begins with the member "schema", or begins with "payload" and names a schema later. */
-bool cnk_search_begins_envelope(cnk_text json);
-
-/* Returns whether a key or value may be Kafka Connect's JSON with a schema. `len` may be negative. */
-static inline bool cnk_search_is_envelope(const void *bytes, int64_t len) {
-    const char *p = bytes;
-    if (len < (int64_t)sizeof "{\"schema\":") return false;
-
-    const bool may_be = p[0] == '{' ? p[1] != '"' || p[2] == 's' || p[2] == 'p' : p[0] >= '\t' && p[0] <= ' ';
-    return may_be && cnk_search_begins_envelope((cnk_text){p, (size_t)len});
-}
-
-/* Returns whether the record's key or value may be. */
-static inline bool cnk_search_has_envelope(const cnk_record *r) {
-    return cnk_search_is_envelope(r->value, r->value_len) || cnk_search_is_envelope(r->key, r->key_len);
-}
-
 /* Grows the buffer to at least `size` bytes. Returns false if there is no memory. */
 bool cnk_search_reserve(struct cnk_matcher_text *text, size_t size);
 

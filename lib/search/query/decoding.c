@@ -2,7 +2,7 @@
 #include "search/query/decoding.h"
 
 #include "schemas/decode/evolution.h"
-#include "schemas/decode/scan.h"
+#include "search/match/decoded.h"
 
 typedef struct offered_field {
     cnk_text name;

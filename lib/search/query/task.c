@@ -10,7 +10,7 @@
 #include "search/query/task.h"
 
 #include "schemas/decode/evolution.h"
-#include "schemas/decode/scan.h"
+#include "search/match/decoded.h"
 #include "search/query/decoding.h"
 #include "search/query/hits.h"
 #include "search/query/jobs.h"

@@ -1,5 +1,6 @@
 /* Functions on JSON. A list also serves as an array. Of repeated names the first counts, as for fields. */
 #include "platform/base/ascii.h"
+#include "schemas/decode/connect.h"
 #include "search/match/values.h"
 #include "sql/engine/arithmetic.h"
 #include "sql/engine/call.h"

@@ -1,5 +1,5 @@
 /* SQL_SEARCHED is the decoded value. A search also sees the bytes that this JSON hides, such as those behind base64
- * (search/match/hidden.h). If a record has any, the column is a blob:
+ * (schemas/decode/hidden.h). If a record has any, the column is a blob:
  *
  *     `tag` 8 · length of the hidden parts 4 · these, in the form of headers · the decoded value */
 #include "sql/engine/encoded.h"

@@ -88,7 +88,7 @@ int cnk_sql_reader_new(const cnk_sql_scan *scan, cnk_sql_reader **ret_reader);
 int cnk_sql_reader_add(cnk_sql_reader *reader, int32_t partition, const cnk_record *record, const cnk_record *decoded);
 /* Returns the parts of `decoded` that the reader uses, as bits: 1 for the key, 2 for the value. */
 unsigned cnk_sql_reader_decodes(const cnk_sql_reader *reader);
-/* Returns whether `decoded` should also have the bytes that its JSON hides, as for a search (search/match/hidden.h). */
+/* Returns whether `decoded` should also have the bytes that its JSON hides, as for a search (schemas/decode/hidden.h). */
 bool cnk_sql_reader_searches(const cnk_sql_reader *reader);
 /* Returns whether the reader needs this top-level field of the decoded value. */
 bool cnk_sql_reader_wants(const cnk_sql_reader *reader, cnk_text name);

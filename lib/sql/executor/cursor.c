@@ -4,7 +4,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "schemas/decode/evolution.h"
-#include "schemas/decode/scan.h"
+#include "search/match/decoded.h"
 #include "sql/engine/usage.h"
 #include "search/match/values.h"
 #include "sql/executor/decoding.h"

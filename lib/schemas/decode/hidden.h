@@ -1,7 +1,7 @@
-/* The bytes that a decoded record's JSON does not show as text. lib/schemas/decode puts them before the record's headers, in the
+/* The bytes that a decoded record's JSON does not show as text. The decoder puts them before the record's headers, in the
  * form of headers. So they reach each scan and the index, which search them as parts of the key or the value. */
-#ifndef CNK_SEARCH_HIDDEN_H
-#define CNK_SEARCH_HIDDEN_H
+#ifndef CNK_DECODE_HIDDEN_H
+#define CNK_DECODE_HIDDEN_H
 
 #include "storage/record/record.h"
 

@@ -1,6 +1,6 @@
 /* The schemas that a split was made with (U3). The thread of the cnk_decode_schemas. */
-#ifndef CNK_DECODE_SPLIT_H
-#define CNK_DECODE_SPLIT_H
+#ifndef CNK_INDEXER_SPLIT_SCHEMAS_H
+#define CNK_INDEXER_SPLIT_SCHEMAS_H
 
 #include "schemas/decode/schemas.h"
 #include "search/index/index.h"

@@ -1,7 +1,7 @@
 /* Lets a scan judge decoded records.  A record whose bytes lack the query's needles is skipped only if its schemas
  * cannot add one (U2). The decoder's thread. */
-#ifndef CNK_DECODE_SCAN_H
-#define CNK_DECODE_SCAN_H
+#ifndef CNK_SEARCH_DECODED_H
+#define CNK_SEARCH_DECODED_H
 
 #include "schemas/decode/decoder.h"
 #include "search/match/query.h"

@@ -1,9 +1,11 @@
 /* Strings stand in Avro and Protobuf as they are. Names, symbols, numbers and times appear only in the JSON. So a record
  * whose stored bytes lack the query's needles is passed over only if its schemas cannot add one (U2). Where only an
  * enum of Avro can, a look at the record's enums decides. */
-#include "schemas/decode/scan.h"
+#include "search/match/decoded.h"
 
 #include "search/match/values.h"
+
+_Static_assert(CNK_DECODE_PADDING_BYTES >= CNK_QUERY_PADDING_BYTES, "needles are sought in decoded texts");
 
 /* Frees the writer. */
 static bool search_and_free(const cnk_query *q, cnk_writer *words) {

@@ -1,5 +1,5 @@
 /* A row of the list: the kind of name 1 · id or GUID 16 · the problem of a record, or 0, 1 · fingerprint 8 */
-#include "schemas/decode/split.h"
+#include "search/indexer/split_schemas.h"
 
 #include "schemas/decode/connect.h"
 #include "schemas/schema/resolve.h"
