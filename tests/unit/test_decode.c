@@ -2,7 +2,7 @@
 #include <check.h>
 
 #include "schemas/schema/resolve.h"
-#include "search/indexer/split_schemas.h"
+#include "search/indexer/lookup.h"
 #include "unit/decode_fixture.h"
 
 #define BYTES(text) (text), sizeof(text) - 1

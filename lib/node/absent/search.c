@@ -5,7 +5,7 @@
 #include "search/indexer/copy_send.h"
 #include "search/indexer/erase.h"
 #include "search/indexer/lookup.h"
-#include "search/query/metrics.h"
+#include "search/query/query.h"
 #include "search/query/scatter.h"
 #include "search/query/cache.h"
 

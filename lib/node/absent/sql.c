@@ -3,7 +3,7 @@
 
 #include "node/absent/refuse.h"
 #include "platform/base/error.h"
-#include "sql/executor/metrics.h"
+#include "sql/executor/executor.h"
 #include "sql/executor/scratch.h"
 #include "sql/pgwire/pgwire.h"
 #include "sql/routes/routes.h"

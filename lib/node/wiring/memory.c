@@ -17,7 +17,6 @@
 #include "node/transport/transport.h"
 #include "node/wiring/node.h"
 #include "node/wiring/option_rows.h"
-#include "node/wiring/parts.h"
 #include "node/wiring/shards.h"
 #include "node/wiring/survey.h"
 #include "platform/base/cancel.h"

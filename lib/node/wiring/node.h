@@ -157,5 +157,10 @@ void cnk_node_stop_timer_free(chronik_node *node);
 void cnk_node_warn(chronik_node *node);
 /* Warns of options that do not fit the number of nodes. Only a ready node's metadata is sure to have them all. */
 void cnk_node_warn_of_size(chronik_node *node);
+/* Warns of topics that use a missing part, when the node is ready or has new metadata. Each warning comes once, and again
+ * if its topics have gone and come back. */
+void cnk_node_warn_of_parts(chronik_node *node);
+/* Appends the metrics of each optional part. It serves as cnk_telemetry.put_parts. */
+void cnk_node_parts_metrics_put(cnk_runtime *rt, cnk_writer *to);
 
 #endif

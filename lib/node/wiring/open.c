@@ -37,7 +37,6 @@
 #include "node/wiring/no_space.h"
 #include "node/wiring/node.h"
 #include "node/wiring/option_rows.h"
-#include "node/wiring/parts.h"
 #include "node/wiring/protections.h"
 #include "node/wiring/read_only.h"
 #include "node/wiring/settle.h"

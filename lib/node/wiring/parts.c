@@ -1,16 +1,13 @@
-/* See parts.h. */
-#include "node/wiring/parts.h"
-
+/* Warns of topics that use a part which this build lacks, and joins the metrics of its parts. Shard 0's thread. */
 #include <string.h>
 
 #include "links/link/commands.h"
 #include "node/runtime/state.h"
+#include "node/wiring/node.h"
 #include "platform/base/parts.h"
 #include "schemas/decode/guard.h"
 #include "schemas/registry/image.h"
 #include "schemas/registry/registry.h"
-#include "search/query/metrics.h"
-#include "sql/executor/metrics.h"
 
 static bool is_searchable(const cnk_meta_topic *t) { return t->settings.searchable && !t->internal; }
 static bool is_view(const cnk_meta_topic *t) { return t->settings.view; }

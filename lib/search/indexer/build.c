@@ -15,7 +15,7 @@
 #include "search/indexer/gaps.h"
 #include "search/indexer/indexer.h"
 #include "search/indexer/jobs.h"
-#include "search/indexer/split_schemas.h"
+#include "search/indexer/lookup.h"
 #include "search/indexer/work.h"
 #include "storage/log/batch_reader.h"
 

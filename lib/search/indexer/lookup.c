@@ -7,7 +7,6 @@
 #include "search/indexer/cache.h"
 #include "search/indexer/coverage.h"
 #include "search/indexer/files.h"
-#include "search/indexer/split_schemas.h"
 
 enum {
     RANGES_FIRST = 16,

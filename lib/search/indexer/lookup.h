@@ -63,4 +63,14 @@ void cnk_indexer_lookup_step(index_lookup *lookup, cnk_split_question question);
 /* Returns whether the offset lies in none of the lookup's ranges. A job's scan calls it as `skips`. */
 bool cnk_indexer_lookup_skips(const void *lookup, int64_t offset);
 
+/* ---- the schemas that a split was made with (U3); the thread of the cnk_decode_schemas ------------------------------ */
+
+/* Lists the first CNK_DECODE_KEPT_MAX schemas. `rows` has room for CNK_RUN_SCHEMAS_MAX. */
+cnk_split_schemas cnk_decode_split_list(const cnk_decode_schemas *schemas, uint8_t *rows);
+
+/* Compares a split's schemas with the current ones. 0: a scan would see the records as the split has them. ECONFLICT: a
+ * schema differs. ETIMEDOUT: the registry cannot tell, or the split has another style than the view that asks. EAGAIN
+ * and ENOMEM: as cnk_decode_schemas_get. *row is 0 at first, and keeps the progress. */
+int cnk_decode_split_check(cnk_decode_schemas *schemas, const cnk_split *split, uint32_t *row);
+
 #endif

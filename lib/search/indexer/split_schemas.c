@@ -1,8 +1,7 @@
 /* A row of the list: the kind of name 1 · id or GUID 16 · the problem of a record, or 0, 1 · fingerprint 8 */
-#include "search/indexer/split_schemas.h"
-
 #include "schemas/decode/connect.h"
 #include "schemas/schema/resolve.h"
+#include "search/indexer/lookup.h"
 
 enum { PROBLEM_AT = sizeof(cnk_decode_name), FINGERPRINT_AT };
 _Static_assert(FINGERPRINT_AT + 8 == CNK_SPLIT_SCHEMA_BYTES, "a row");

@@ -1,6 +1,4 @@
 /* What /metrics tells of searches. */
-#include "search/query/metrics.h"
-
 #include <string.h>
 
 #include "platform/base/prometheus.h"

@@ -429,6 +429,8 @@ typedef struct cnk_query_service { /* all searches of a node; shard 0's */
 void cnk_query_service_init(cnk_query_service *service, cnk_runtime *rt);
 /* Sets the number of threads and the size of reads for so many processors. Call it before the first search. */
 void cnk_query_service_size(cnk_query_service *service, size_t processors);
+/* Appends the metrics of searches and of the index, in Prometheus' format. */
+void cnk_query_metrics_put(const cnk_query_service *all, cnk_writer *w);
 /* Makes a search with the defaults of its kind. `principal` and `peer`: as for cnk_runtime_caller_init. NULL: no
  * memory. */
 query_search *cnk_query_search_new(cnk_query_service *service, const char *principal, const chronik_address *peer,

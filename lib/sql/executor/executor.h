@@ -122,5 +122,7 @@ int cnk_executor_check_sources(const cnk_execution *x, chronik_error *err);
 void cnk_executor_cancel(cnk_execution *x);
 /* Cancels all executions and streams, and refuses new ones. */
 void cnk_executor_stop(cnk_executor *executor);
+/* Appends the metrics of SQL, in Prometheus' format. Shard 0's thread. */
+void cnk_executor_metrics_put(const cnk_executor *executor, cnk_writer *w);
 
 #endif

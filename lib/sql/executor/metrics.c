@@ -1,7 +1,6 @@
-/* See metrics.h. */
-#include "sql/executor/metrics.h"
-
+/* Writes the metrics of SQL. Shard 0's thread. */
 #include "platform/base/prometheus.h"
+#include "sql/executor/executor.h"
 
 void cnk_executor_metrics_put(const cnk_executor *e, cnk_writer *w) {
     static const char *const names[CNK_EXECUTOR_OUTCOMES] = {"whole", "invalid",   "timeout",
