@@ -3,6 +3,7 @@
  *  - none hears that another node leads, or that the leader stops;
  *  - a long poll ends when there are records, whatever has happened to its link;
  *  - idle long polls hold no memory. */
+#include "broker/request/state.h"
 #include "sim/cluster_world.h"
 #include "storage/log/batch_reader.h"
 
@@ -130,7 +131,7 @@ static const char *unrest(const sim *t) {
     for (const tailer *r = t->readers->all; r < t->readers->all + LANES; r++)
         if (!r->at || r->offset <= r->lane->acked[r->lane->sequence - 1]) return "a long poll misses records";
     for (int i = 0; i < t->count; i++)
-        if (alive(&t->nodes[i]) && shard_of(&t->nodes[i])->fetch.forwarded.bytes > 0)
+        if (alive(&t->nodes[i]) && shard_of(&t->nodes[i])->request->fetch.forwarded.bytes > 0)
             return "idle long polls hold memory";
     return NULL;
 }

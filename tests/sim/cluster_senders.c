@@ -10,6 +10,7 @@
  * With keys (K15), the first partition's batches have an idempotency key and no order. Any node sends them again at any time:
  *  - all acknowledged tries have one offset, and at most one of them is not called a duplicate;
  *  - a batch is in the log once at most, and never if all its tries were refused. */
+#include "broker/request/state.h"
 #include "sim/cluster_world.h"
 
 enum { SENT_MAX = 40000, WINDOW = 12, COMPARED = 1 /* the partition */, CALM_ACKS = 3, STORM_STEPS = 3000 };

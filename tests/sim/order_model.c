@@ -130,7 +130,7 @@ static uint64_t doubts(const order_model *m) {
     const cnk_shard *shard = m->host.cluster ? NULL : m->host.shard(m->host.self, 0);
     uint64_t sum = 0;
     for (size_t i = 0; shard && i < shard->broker->shard_count; i++)
-        sum += cnk_counter_get(&shard->broker->shards[i].delivery.stats[CNK_QUEUE_DOUBTS]);
+        sum += cnk_counter_get(&shard->broker->shards[i].delivery->stats[CNK_QUEUE_DOUBTS]);
     return sum;
 }
 
@@ -352,7 +352,7 @@ static void switch_order(order_model *m, const char *value) {
 
 static void run_begin(void *arg) {
     order_model *m = arg;
-    CNK_LIST_EACH (node, &m->admin.shard->delivery.queues) {
+    CNK_LIST_EACH (node, &m->admin.shard->delivery->queues) {
         const cnk_share_queue *q = CNK_CONTAINER(node, cnk_share_queue, node);
         if (q->ready && q->window.rules.ordered) check_index(m, q);
     }

@@ -3,6 +3,7 @@
 
 #include <semaphore.h>
 
+#include "broker/request/state.h"
 #include "platform/base/crc32c.h"
 #include "broker/request/read_cache.h"
 #include "broker/shard/shard.h"
@@ -162,7 +163,7 @@ START_TEST(test_load_without_room) {
     cnk_shard *shard = cnk_broker_shard(w.broker, 0);
     cnk_cold_reserve(shard, all);
     world_wait(&w, &w.ready);
-    while (cnk_counter_get(&shard->stats.cold_refused) < 2) { /* it has waited in vain, and tries again */
+    while (cnk_counter_get(&shard->request->stats.cold_refused) < 2) { /* it has waited in vain, and tries again */
         cnk_group_call op = {.partition = -1, .call = {.head.kind = CNK_GROUP_OFFSET_FETCH, .head.key = text("g")}};
         call c;
         call_begin(&w, 0, &c, group_start, &op);

@@ -1,5 +1,6 @@
 /* The broker with clients of old: message sets become batches, batches become message sets; in order, within the memory
  * that there is, in the middle of cancels and of a deletion. */
+#include "broker/request/state.h"
 #include "broker/shard/shard.h"
 #include "broker_world.h"
 

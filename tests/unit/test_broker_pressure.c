@@ -1,4 +1,5 @@
 /* The broker at its limits: no room in the WAL, many requests at once, cancelled ones, slow readers, cold data. */
+#include "broker/request/state.h"
 #include "broker/shard/shard.h"
 #include "broker_world.h"
 #include "job_gate.h"

@@ -2,6 +2,7 @@
  * from batches in an unportable form of their codec (K18). */
 #include <lz4frame.h>
 
+#include "broker/request/state.h"
 #include "broker_world.h"
 
 #include "broker/request/fetch.h"
@@ -552,7 +553,8 @@ START_TEST(test_a_rewrite_waits_for_memory) {
     ck_assert(refused.error == 0 && refused.batches == 0 && refused.put_off);
 
     begin(&waiter, 0, CNK_SHAPE_END_MARKER, 0, NO_LIMIT, FOR_EVER_MS);
-    while (cnk_counter_get(&cnk_broker_shard(w.broker, 0)->stats.cold_refused) == 0) (void)stats_after_a_turn();
+    while (cnk_counter_get(&cnk_broker_shard(w.broker, 0)->request->stats.cold_refused) == 0)
+        (void)stats_after_a_turn();
     ck_assert_int_eq(finish(&holder).records, 1);
 
     const response got = finish(&waiter);

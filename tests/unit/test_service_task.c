@@ -1,5 +1,6 @@
 /* The task by which services call the broker, and its scans, on a shard other than the first. Test 0 of each loop uses an
  * open task, and test 1 an inner one. */
+#include "broker/admin/admin.h"
 #include "broker/service/task.h"
 #include "broker_sim.h"
 

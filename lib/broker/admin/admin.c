@@ -26,6 +26,11 @@
 #include "replication/meta/roles.h"
 #include "storage/backup/read_only.h"
 
+struct cnk_admin_shard {
+    cnk_list open;
+    size_t count; /* of `open` */
+};
+
 static void run_at_first(chronik_post *post);
 static void refusal_committed(cnk_wait *wait, int code);
 static void run_at_home(chronik_post *post);
@@ -40,7 +45,7 @@ static void change_everywhere(cnk_wait *wait, int code);
 void cnk_admin_stop(cnk_shard *shard) {
     for (bool again = true; again;) {
         again = false;
-        CNK_LIST_EACH (node, &shard->admin.open) {
+        CNK_LIST_EACH (node, &shard->admin->open) {
             cnk_admin *admin = CNK_CONTAINER(node, cnk_admin, node);
             if (admin->over) continue;
             cnk_admin_end(admin, CHRONIK_ESHUTDOWN);
@@ -53,20 +58,29 @@ void cnk_admin_stop(cnk_shard *shard) {
 static void destroy(cnk_admin *admin) {
     cnk_shard_deadline_clear(admin->home, &admin->deadline);
     cnk_list_remove(&admin->node);
-    admin->home->admin.count--;
+    admin->home->admin->count--;
     cnk_arena_free(&admin->arena);
     cnk_free(admin->items);
     cnk_free(admin);
 }
 
+int cnk_admin_open(cnk_shard *shard) {
+    shard->admin = cnk_calloc(1, sizeof *shard->admin);
+    if (shard->admin == NULL) return CHRONIK_ENOMEM;
+
+    cnk_list_init(&shard->admin->open);
+    return 0;
+}
+
 /* The loops are at rest: what is still on its way home stays there. */
 void cnk_admin_close(cnk_shard *shard) {
-    CNK_LIST_EACH (node, &shard->admin.open) destroy(CNK_CONTAINER(node, cnk_admin, node));
+    CNK_LIST_EACH (node, &shard->admin->open) destroy(CNK_CONTAINER(node, cnk_admin, node));
+    CNK_ASSERT(shard->admin->count == 0);
 }
 
 int cnk_admin_new(cnk_shard *shard, size_t count, int32_t timeout_ms, void *op, cnk_admin **ret_admin) {
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
-    if (shard->admin.count >= CNK_ADMIN_MAX) return CHRONIK_EAGAIN;
+    if (shard->admin->count >= CNK_ADMIN_MAX) return CHRONIK_EAGAIN;
     cnk_admin *admin = cnk_calloc(1, sizeof *admin);
     if (admin == NULL) return CHRONIK_ENOMEM;
     cnk_arena_init(&admin->arena, 4096, 0);
@@ -76,8 +90,8 @@ int cnk_admin_new(cnk_shard *shard, size_t count, int32_t timeout_ms, void *op, 
     admin->items = cnk_calloc(count ? count : 1, sizeof *admin->items);
     admin->deadline.fire = on_deadline;
     admin->no_time = timeout_ms <= 0;
-    cnk_list_push_back(&shard->admin.open, &admin->node);
-    shard->admin.count++;
+    cnk_list_push_back(&shard->admin->open, &admin->node);
+    shard->admin->count++;
     uint64_t wait_ns = (uint64_t)(timeout_ms > 0 ? timeout_ms : 0) * 1000000u;
     int rc = admin->items ? cnk_shard_deadline_set(shard, &admin->deadline, cnk_shard_now_ns(shard) + wait_ns)
                           : CHRONIK_ENOMEM;

@@ -10,6 +10,8 @@
 #include "platform/base/mem.h"
 #include "replication/cluster/cluster.h"
 
+#define CNK_ADMIN_MAX 1000 /* administrative operations under way, for each shard */
+
 typedef struct cnk_admin cnk_admin;
 
 typedef struct cnk_admin_item { /* a topic of the request, and what became of it */
@@ -78,7 +80,7 @@ typedef struct cnk_admin_undo { /* of deletions, restores and purges */
 } cnk_admin_undo;
 
 struct cnk_admin {
-    cnk_list node; /* in home->admin.open */
+    cnk_list node; /* in its shard's open operations */
     cnk_admin_kind kind;
     bool from_afar;        /* another node's */
     cnk_cluster_call call; /* to the node that carries it out */
@@ -163,6 +165,8 @@ void cnk_admin_alter_quotas(cnk_admin *admin);
 /* The caller's operation is over before the answer has come home. */
 void cnk_admin_end(cnk_admin *admin, int code);
 
+/* Makes shard->admin, which cnk_free frees. Returns 0 or ENOMEM. */
+int cnk_admin_open(cnk_shard *shard);
 void cnk_admin_stop(cnk_shard *shard);
 void cnk_admin_close(cnk_shard *shard);
 

@@ -16,6 +16,7 @@
  * Owner: the shard's thread; the job reads. */
 #include "broker/controller/catch_up.h"
 #include "broker/controller/controller.h"
+#include "broker/controller/state.h"
 #include "broker/shard/damage.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/publish.h"
@@ -386,7 +387,7 @@ typedef struct shared_call {
 static void on_shared(cnk_cluster_call *call, int code, cnk_reader answer) {
     shared_call *s = CNK_CONTAINER(call, shared_call, call);
     cnk_partition *p = code == 0 ? cnk_shard_partition(s->shard, s->stream) : NULL;
-    if (p) p->refill.shared = cnk_read_le64(&answer);
+    if (p) p->controller->refill.shared = cnk_read_le64(&answer);
     cnk_free(s);
 }
 
@@ -407,8 +408,8 @@ bool cnk_controller_catch_up_check_need(cnk_partition *p) {
     if (n == NULL) return false;
     const uint64_t released = cnk_replica_released_index(p->replica);
     if (cnk_replica_leads(p->replica)) return shared_index(n, p->replica) < released;
-    if (p->refill.shared >= released) return false;
-    if (p->refill.round != n->round) ask_shared(n, p);
-    p->refill.round = n->round;
+    if (p->controller->refill.shared >= released) return false;
+    if (p->controller->refill.round != n->round) ask_shared(n, p);
+    p->controller->refill.round = n->round;
     return true;
 }

@@ -23,6 +23,7 @@
 #include "broker/controller/controller.h"
 #include "broker/controller/doubts.h"
 #include "broker/controller/op_unclean.h"
+#include "broker/controller/state.h"
 #include "broker/request/link_events.h"
 #include "platform/base/assert.h"
 #include "replication/meta/machine_topic.h"
@@ -126,8 +127,9 @@ static bool tend(cnk_nodes *n, cnk_partition *p, cnk_halt_state state) {
 
     const bool halts = state == CNK_HALT_HALTED || (state == CNK_HALT_ACCEPTED && !n->controller->halt.swept);
     if (p->replica == NULL) {
-        if (halts) p->was_lost = is_only_here(n, &topic->partitions[p->number]) && cnk_shard_bootstraps(p);
-        return cnk_controller_halt_covers_missing(n, p) || (p->was_lost && cnk_list_linked(&p->starting_node));
+        if (halts) p->controller->was_lost = is_only_here(n, &topic->partitions[p->number]) && cnk_shard_bootstraps(p);
+        return cnk_controller_halt_covers_missing(n, p) ||
+               (p->controller->was_lost && cnk_list_linked(&p->starting_node));
     }
 
     if (halts) halt(p);
@@ -180,7 +182,7 @@ void cnk_controller_halt_begin(cnk_nodes *n) {
 
 void cnk_controller_halt_if_due(cnk_partition *p) {
     const cnk_halt_state state = p->shard->nodes ? state_of(p->shard->nodes) : CNK_HALT_NONE;
-    if (state == CNK_HALT_HALTED || (state == CNK_HALT_ACCEPTED && p->was_lost)) halt(p);
+    if (state == CNK_HALT_HALTED || (state == CNK_HALT_ACCEPTED && p->controller->was_lost)) halt(p);
 }
 
 static bool has_only_replicas(const cnk_nodes *n) {

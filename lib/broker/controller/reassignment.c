@@ -11,6 +11,7 @@
  *
  * Owner: the shard's thread. */
 #include "broker/admin/topics.h"
+#include "broker/controller/state.h"
 #include "platform/base/mem.h"
 #include "broker/controller/admission.h"
 #include "broker/controller/auto_balance.h"
@@ -289,7 +290,7 @@ static bool is_led_elsewhere(const cnk_partition *p) {
 }
 
 static bool is_stale(const cnk_partition *p) {
-    return is_led_elsewhere(p) && (p->unwanted || cnk_replica_is_deserted(p->replica));
+    return is_led_elsewhere(p) && (p->controller->unwanted || cnk_replica_is_deserted(p->replica));
 }
 
 static bool is_wanted_here(const cnk_partition *p, const cnk_meta_partition *mp) {
@@ -338,7 +339,7 @@ static cnk_attention tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, i
     const cnk_meta_partition *mp = &topic->partitions[number];
     if (!cnk_nodes_owns(n, mp->stream)) return CNK_PARTITION_QUIET;
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), mp->stream);
-    if (p) p->unwanted = !is_wanted_here(p, mp);
+    if (p) p->controller->unwanted = !is_wanted_here(p, mp);
     const bool leads = cnk_partition_has_replica(p) && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
     const bool lags = cnk_shard_isr_look(n, mp, leads ? p->replica : NULL);
     if (p == NULL || p->life == CNK_LIFE_DROPPING) return CNK_PARTITION_QUIET;
@@ -402,7 +403,7 @@ static bool awaits_backup(cnk_nodes *n, uint64_t stream, const cnk_voter *who) {
     const cnk_meta_topic *topic = cnk_shard_peers_topic(cnk_nodes_shard(n)->image, stream, &partition);
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), stream);
     return n->broker->copier && topic && p && !may_join(n, topic, partition, who) &&
-           !cnk_backup_tries_await(&n->broker->backup_tries, &p->backup_due);
+           !cnk_backup_tries_await(&n->broker->backup_tries, &p->controller->backup_due);
 }
 
 /* A majority has said that this node leads: what it says of the members is no old news. */

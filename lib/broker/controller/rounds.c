@@ -7,6 +7,7 @@
 #include "broker/controller/rounds.h"
 
 #include "broker/controller/controller.h"
+#include "broker/controller/state.h"
 
 enum { TURN_LOOKS = 125, SWEEP_LOOKS_MIN = 500 };
 
@@ -16,15 +17,21 @@ void cnk_controller_rounds_init(cnk_rounds *r) {
     cnk_list_init(&r->due);
 }
 
+const size_t cnk_controller_partition_bytes = sizeof(cnk_controller_partition);
+
+void cnk_controller_partition_init(cnk_partition *p) { p->controller->partition = p; }
+void cnk_controller_partition_close(cnk_partition *p) { cnk_list_remove(&p->controller->rounds_node); }
+
 void cnk_controller_rounds_watch(cnk_partition *p) {
     const cnk_nodes *n = p ? p->shard->nodes : NULL;
-    if (n && !cnk_list_linked(&p->rounds.node)) cnk_list_push_back(&n->controller->rounds.active, &p->rounds.node);
+    if (n && !cnk_list_linked(&p->controller->rounds_node))
+        cnk_list_push_back(&n->controller->rounds.active, &p->controller->rounds_node);
 }
 
 const cnk_partition *cnk_controller_rounds_suspect(const cnk_nodes *n, const cnk_partition *after) {
     const cnk_list *all = &n->controller->rounds.suspects;
-    cnk_list *next = after ? after->rounds.node.next : all->next;
-    return next == all ? NULL : CNK_CONTAINER(next, cnk_partition, rounds.node);
+    cnk_list *next = after ? after->controller->rounds_node.next : all->next;
+    return next == all ? NULL : CNK_CONTAINER(next, cnk_controller_partition, rounds_node)->partition;
 }
 
 static void begin(cnk_rounds *r, const cnk_meta_image *image) {
@@ -40,9 +47,9 @@ static void visit(cnk_nodes *n, cnk_rounds_look *look, const cnk_meta_topic *top
     const cnk_attention attention = look(n, topic, number);
     cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), topic->partitions[number].stream);
     if (p == NULL) return;
-    cnk_list_remove(&p->rounds.node);
+    cnk_list_remove(&p->controller->rounds_node);
     if (attention != CNK_PARTITION_QUIET)
-        cnk_list_push_back(attention == CNK_PARTITION_SUSPECT ? &r->suspects : &r->active, &p->rounds.node);
+        cnk_list_push_back(attention == CNK_PARTITION_SUSPECT ? &r->suspects : &r->active, &p->controller->rounds_node);
 }
 
 /* False: this round's part of the sweep is done. */
@@ -65,7 +72,7 @@ static bool sweep_one(cnk_nodes *n, cnk_rounds_look *look, const cnk_meta_image 
 static bool visit_due(cnk_nodes *n, cnk_rounds_look *look, const cnk_meta_image *image) {
     cnk_list *node = cnk_list_pop_front(&n->controller->rounds.due);
     if (node == NULL) return false;
-    const cnk_partition *p = CNK_CONTAINER(node, cnk_partition, rounds.node);
+    const cnk_partition *p = CNK_CONTAINER(node, cnk_controller_partition, rounds_node)->partition;
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(image, &p->topic_id);
     if (topic && p->number < topic->partition_total) visit(n, look, topic, p->number);
     return true;

@@ -32,4 +32,10 @@ void cnk_controller_rounds_watch(cnk_partition *partition);
 /* Returns the next suspect of the round that is over, or NULL at the end. `after` is NULL at first. */
 const cnk_partition *cnk_controller_rounds_suspect(const cnk_nodes *nodes, const cnk_partition *after);
 
+extern const size_t cnk_controller_partition_bytes; /* of p->controller */
+/* Initializes p->controller, which is zeroed. */
+void cnk_controller_partition_init(cnk_partition *p);
+/* Takes the partition out of the rounds, before it is freed. */
+void cnk_controller_partition_close(cnk_partition *p);
+
 #endif

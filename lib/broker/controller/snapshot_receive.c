@@ -26,6 +26,7 @@
 #include "broker/controller/snapshot_fetch.h"
 #include "broker/controller/snapshot_receive.h"
 #include "broker/controller/snapshot_send.h"
+#include "broker/controller/state.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/rpc_client.h"
 #include "platform/base/assert.h"
@@ -395,9 +396,9 @@ static void ask_state(copy *c) {
 static void queue_by_size(cnk_partition *p, uint64_t bytes) {
     cnk_list *const all = &p->shard->starting;
     cnk_list_remove(&p->starting_node);
-    p->copy_bytes = bytes;
+    p->controller->copy_bytes = bytes;
     cnk_list *before = all->prev;
-    while (before != all && CNK_CONTAINER(before, cnk_partition, starting_node)->copy_bytes > bytes)
+    while (before != all && CNK_CONTAINER(before, cnk_partition, starting_node)->controller->copy_bytes > bytes)
         before = before->prev;
     cnk_list_push_front(before, &p->starting_node);
 }
@@ -406,7 +407,8 @@ static void on_joined(cnk_cluster_call *call, int code, cnk_reader answer) {
     copy *c = CNK_CONTAINER(call, copy, call);
     const uint8_t member = cnk_read_u8(&answer);
     c->asked_ns = 0;
-    const bool is_new = is_wanted(c) && c->name == 0 && c->p->copy_bytes == 0 && cnk_list_linked(&c->p->starting_node);
+    const bool is_new =
+        is_wanted(c) && c->name == 0 && c->p->controller->copy_bytes == 0 && cnk_list_linked(&c->p->starting_node);
     if (code == 0 && is_new && cnk_reader_left(&answer) >= sizeof(uint64_t)) {
         queue_by_size(c->p, cnk_read_le64(&answer));
         code = CHRONIK_EAGAIN; /* a smaller one may want its place */
@@ -500,7 +502,7 @@ int cnk_controller_snapshot_install(cnk_partition *p) {
     if (c) look_at(c);
     const int32_t leader = cnk_leader_of(p->leader).id;
     if (find(n, p->stream) || leader < 0 || !cnk_cluster_up(n->cluster, leader)) return CHRONIK_EAGAIN;
-    c = copy_new(p, leader, p->copy_bytes);
+    c = copy_new(p, leader, p->controller->copy_bytes);
     if (c) join(c, leader);
     return CHRONIK_EAGAIN;
 }
@@ -515,8 +517,9 @@ int cnk_controller_snapshot_renew_asked(cnk_nodes *n, const cnk_asked *asked, cn
     if (question.error != 0) return CHRONIK_EPROTO;
     if (stream == CNK_META_STREAM && cnk_nodes_is_first(n)) cnk_controller_meta_repair_asked(n, asked->from, has);
     const bool full = cnk_cluster_full(n->cluster, n->broker->options.node_id);
-    if (cnk_partition_has_replica(p) && !full && cnk_replica_commit_index(p->replica) <= has)
-        n->broker->hooks->partition_renew(p, asked->from);
+    if (cnk_partition_has_replica(p) && !full && cnk_replica_commit_index(p->replica) <= has &&
+        n->broker->hooks->partition_renew(p))
+        p->controller->renew_from = asked->from;
     cnk_cluster_answer(n->cluster, asked, 0, NULL);
     return 0;
 }
@@ -538,11 +541,11 @@ static int retire(copy *c) {
 int cnk_controller_snapshot_renew(cnk_partition *p) {
     copy *c = find(p->shard->nodes, p->stream);
     if (c && c->stage == WHOLE) return retire(c);
-    if (c == NULL && p->renew_from < 0) return CHRONIK_ECANCELED;
+    if (c == NULL && p->controller->renew_from < 0) return CHRONIK_ECANCELED;
     if (c) {
         look_at(c);
-    } else if ((c = copy_new(p, p->renew_from, UINT64_MAX)) != NULL) {
-        p->renew_from = -1;
+    } else if ((c = copy_new(p, p->controller->renew_from, UINT64_MAX)) != NULL) {
+        p->controller->renew_from = -1;
         ask_state(c);
     }
     return CHRONIK_EAGAIN;

@@ -6,6 +6,7 @@
 #include "broker/controller/controller.h"
 #include "broker/controller/snapshot_fetch.h"
 #include "broker/controller/snapshot_send.h"
+#include "broker/controller/state.h"
 #include "broker/shard/configs.h"
 #include "broker/shard/damage.h"
 #include "broker/shard/early_ack.h"
@@ -28,11 +29,12 @@ enum { GIVE_ROWS = 16384, CHECK_READS_MAX = 4 };
 
 void cnk_controller_snapshot_overtake(cnk_partition *p) {
     const cnk_voter *query = cnk_shard_query_learner(p);
-    if (query) p->query.overtaken = cnk_replica_member(query);
+    if (query) p->controller->overtaken = cnk_replica_member(query);
 }
 
 static bool is_overtaken(const cnk_partition *p, int32_t node) {
-    return p && p->query.overtaken != 0 && p->query.overtaken == cnk_shard_peers_member(p->shard->nodes, node);
+    return p && p->controller->overtaken != 0 &&
+           p->controller->overtaken == cnk_shard_peers_member(p->shard->nodes, node);
 }
 
 /* Not while compaction is at it: tombstones might go between two questions, and older records of their keys stay. Afterwards it leaves alone
@@ -52,7 +54,7 @@ int cnk_controller_snapshot_send_state(cnk_nodes *n, const cnk_asked *asked, cnk
     if (p) cnk_replica_copy_begins(r, cnk_shard_peers_member(n, asked->from));
     cnk_writer_growing(&state, CNK_WAL_BLOB_MAX);
     int rc = cnk_replica_origin_get(r, &origin, &state);
-    if (rc == 0 && is_overtaken(p, asked->from)) p->query.overtaken = 0; /* its next copy begins */
+    if (rc == 0 && is_overtaken(p, asked->from)) p->controller->overtaken = 0; /* its next copy begins */
     if (rc == 0) {
         cnk_writer_growing(&w, 0);
         cnk_write_le32(&w, cnk_replica_term(r));

@@ -235,6 +235,7 @@ void cnk_broker_free(cnk_broker *broker) {
     cnk_shard_scrub_free(broker);
     cnk_shard_features_free(broker);
     cnk_shard_throttle_free(broker);
+    for (size_t i = 0; i < broker->shard_count; i++) cnk_shard_free(&broker->shards[i]);
     cnk_free(broker->shards);
     cnk_tallies_free(&broker->share_sessions);
     cnk_tallies_free(&broker->share_groups);

@@ -21,12 +21,11 @@
 #include "broker/housekeeping/archive.h"
 #include "broker/housekeeping/backup.h"
 #include "broker/housekeeping/clock.h"
-#include "broker/housekeeping/compaction.h"
 #include "broker/housekeeping/expiry_log.h"
 #include "broker/housekeeping/grace.h"
+#include "broker/housekeeping/housekeeping.h"
 #include "broker/housekeeping/producer_expiry.h"
 #include "broker/housekeeping/purger.h"
-#include "broker/housekeeping/retention.h"
 #include "broker/request/coordinators.h"
 #include "broker/request/delete_records.h"
 #include "broker/request/fetch.h"
@@ -38,6 +37,7 @@
 #include "broker/request/produce_queue.h"
 #include "broker/request/producer_ids.h"
 #include "broker/request/read_cache.h"
+#include "broker/request/request.h"
 #include "broker/request/txn_verify.h"
 #include "broker/request/watch.h"
 #include "broker/schedule/scheduler.h"
@@ -47,7 +47,6 @@
 #include "broker/shard/publish.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
-#include "platform/codec/codec.h"
 
 static void on_send(void *arg, cnk_replica *replica, const chronik_raft_message *message);
 static void on_behind(void *arg, cnk_replica *replica, uint64_t member);
@@ -92,13 +91,10 @@ static void report_expiry(void *shard, cnk_limit which, cnk_text id, const cnk_l
 static void close_parts(cnk_shard *shard) {
     cnk_request_link_close(shard);
     cnk_coord_shard_free(shard->coord_shard);
-    cnk_housekeeping_clock_free(shard);
-    cnk_housekeeping_expiry_log_free(shard);
-    cnk_housekeeping_retention_free(shard);
-    cnk_housekeeping_compaction_free(shard);
-    cnk_housekeeping_archive_free(shard);
+    cnk_housekeeping_close(shard);
     cnk_replica_shard_close(shard->replicas);
     cnk_shard_services_close(shard);
+    cnk_request_close(shard);
 }
 
 int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
@@ -107,40 +103,17 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
     shard->index = index;
     shard->loop = broker->options.loops[index];
     shard->flush.run = run_flush;
-    cnk_list *const lists[] = {&shard->produce.blocked,
-                               &shard->starting,
-                               &shard->moved,
-                               &shard->produce.open,
-                               &shard->produce.done,
-                               &shard->finished,
-                               &shard->fetch.open,
-                               &shard->fetch.woken,
-                               &shard->fetch.waiting,
-                               &shard->fetch.forwarded.open,
-                               &shard->fetch.forwarded.queue,
-                               &shard->lookups.waiting,
-                               &shard->producer_ids.waiting,
-                               &shard->admin.open,
-                               &shard->conversions.waiting,
-                               &shard->delete_records.cutting,
-                               &shard->watch.due,
-                               &shard->early_ack.held,
-                               &shard->expiry.partitions,
-                               &shard->coordinators.begun,
-                               &shard->coordinators.calls,
-                               &shard->delivery.queues,
-                               &shard->delivery.blocks,
-                               &shard->delivery.cached,
-                               &shard->forward.calls,
-                               &shard->forward.pauses,
-                               &shard->cold.extents,
-                               &shard->cold.streams,
-                               &shard->produce.taken,
-                               &shard->markers.later,
-                               &shard->schedule.schedulers,
-                               &shard->cold.waiting};
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) cnk_list_init(lists[i]);
+    cnk_list_init(&shard->starting);
+    cnk_list_init(&shard->moved);
+    cnk_list_init(&shard->finished);
+    cnk_list_init(&shard->early_ack.held);
+
     int rc = cnk_shard_services_open(shard, on_retry);
+    if (rc == 0) rc = cnk_request_open(shard);
+    if (rc == 0) rc = cnk_admin_open(shard);
+    if (rc == 0) rc = cnk_delivery_open(shard);
+    if (rc == 0) rc = cnk_schedule_open(shard);
+
     cnk_coord_settings groups = broker->options.groups;
     groups.share_groups = &broker->share_groups;
     groups.clock = cnk_shard_run_clock(shard);
@@ -180,11 +153,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                    .sleep_ticks = broker->options.sleep_ticks,
                                    .arg = shard};
     if (rc == 0) rc = cnk_request_link_open(shard);
-    if (rc == 0) rc = cnk_housekeeping_clock_new(shard);
-    if (rc == 0) rc = cnk_housekeeping_expiry_log_new(shard);
-    if (rc == 0) rc = cnk_housekeeping_retention_new(shard);
-    if (rc == 0) rc = cnk_housekeeping_compaction_new(shard);
-    if (rc == 0) rc = cnk_housekeeping_archive_new(shard);
+    if (rc == 0) rc = cnk_housekeeping_open(shard);
     if (rc == 0) rc = cnk_replica_shard_open(&o, &shard->replicas);
     if (rc == 0) return 0;
     close_parts(shard);
@@ -200,11 +169,33 @@ void cnk_shard_close(cnk_shard *shard) {
     cnk_fetch_close(shard);
     cnk_cold_close(shard);
     cnk_produce_queues_free(shard);
-    cnk_codec_contexts_free(shard->produce.codecs);
     for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;) cnk_partition_free(p);
     cnk_map_free(&shard->partitions);
     close_parts(shard);
     cnk_meta_image_unref(shard->image);
+}
+
+void cnk_shard_free(cnk_shard *shard) {
+    cnk_free(shard->request);
+    cnk_free(shard->admin);
+    cnk_free(shard->delivery);
+    cnk_free(shard->housekeeping);
+    cnk_free(shard->schedule);
+}
+
+void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret) {
+    *ret = (cnk_shard_stats){.partitions = cnk_counter_get(&shard->stats.partitions),
+                             .connections = cnk_counter_get(&shard->stats.connections),
+                             .stored_records = cnk_counter_get(&shard->stats.stored_records),
+                             .early_acks = cnk_counter_get(&shard->stats.early_acks),
+                             .keys = cnk_counter_get(&shard->stats.keys),
+                             .keys_evicted = cnk_counter_get(&shard->stats.keys_evicted),
+                             .damaged_places = cnk_counter_get(&shard->stats.damaged_places)};
+    cnk_request_stats(shard, ret);
+    cnk_delivery_stats(shard, ret);
+    cnk_housekeeping_stats(shard, ret);
+    cnk_schedule_stats(shard, ret);
+    cnk_coord_stats_get(shard->coord_shard, &ret->groups);
 }
 
 /* ---- while it runs ---------------------------------------------------------------------------------------------- */

@@ -24,6 +24,7 @@
 #include "broker/housekeeping/archive.h"
 #include "broker/housekeeping/compaction.h"
 #include "broker/housekeeping/grace.h"
+#include "broker/housekeeping/housekeeping.h"
 #include "broker/housekeeping/producer_expiry.h"
 #include "broker/housekeeping/purger.h"
 #include "broker/housekeeping/retention.h"
@@ -39,6 +40,7 @@
 #include "broker/request/produce.h"
 #include "broker/request/producer_ids.h"
 #include "broker/request/rack_reads.h"
+#include "broker/request/request.h"
 #include "broker/request/txn_verify.h"
 #include "broker/schedule/scheduler.h"
 #include "broker/shard/configs.h"
@@ -82,11 +84,8 @@ static void move_to(cnk_partition *p, cnk_life next) {
 
 /* Nothing may wait for a partition that is freed, or that has no replica to end the wait. */
 static void check_no_waiters(const cnk_partition *p) {
-    CNK_ASSERT(cnk_list_empty(&p->produce.fifo) && cnk_list_empty(&p->produce.waiting) &&
-               cnk_list_empty(&p->produce.cut));
-    CNK_ASSERT(cnk_list_empty(&p->markers.waiting) && cnk_list_empty(&p->delete_records.waiting));
-    CNK_ASSERT(cnk_list_empty(&p->fetch.waiting) && cnk_list_empty(&p->watch.armed));
-    CNK_ASSERT(cnk_list_empty(&p->confirm.offsets) && p->queues.count == 0 && !p->scheduler);
+    cnk_request_check_no_waiters(p);
+    CNK_ASSERT(p->queues.count == 0 && !p->scheduler);
 }
 
 /* Test builds check this after each try to start a partition, and when its readers hear of a commit. */
@@ -140,8 +139,20 @@ void cnk_partition_leadership_answered(cnk_partition *p) {
     cnk_shard_flush(p->shard);
 }
 
+/* One zeroed block holds the partition and the modules' parts. Each has pointers, so its size keeps the next aligned. */
+static cnk_partition *allocate(void) {
+    cnk_partition *p = cnk_calloc(1, sizeof *p + cnk_request_partition_bytes + cnk_housekeeping_partition_bytes +
+                                         cnk_controller_partition_bytes);
+    if (p == NULL) return NULL;
+
+    p->request = (void *)(p + 1);
+    p->housekeeping = (void *)((char *)p->request + cnk_request_partition_bytes);
+    p->controller = (void *)((char *)p->housekeeping + cnk_housekeeping_partition_bytes);
+    return p;
+}
+
 int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t number, cnk_partition **ret_partition) {
-    cnk_partition *p = cnk_calloc(1, sizeof *p);
+    cnk_partition *p = allocate();
     if (p == NULL) return CHRONIK_ENOMEM;
     p->up = cnk_calloc(1, sizeof *p->up);
     if (p->up == NULL) {
@@ -162,17 +173,8 @@ int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t num
     p->up->post.run = cnk_publisher_partition_up;
     p->topic_id = topic->id;
     p->number = number;
-    p->held.first = -1;
-    cnk_list_init(&p->produce.fifo);
-    cnk_list_init(&p->produce.waiting);
-    cnk_list_init(&p->produce.cut);
-    cnk_list_init(&p->claims.open);
-    cnk_list_init(&p->markers.waiting);
-    cnk_list_init(&p->fetch.waiting);
-    cnk_list_init(&p->confirm.offsets);
-    cnk_list_init(&p->watch.armed);
-    cnk_list_init(&p->delete_records.waiting);
-    p->expiry.round = shard->expiry.round; /* its first look is in the next one */
+    cnk_request_partition_init(p);
+    cnk_controller_partition_init(p);
     if (cnk_request_link_new(p, topic) != 0 || cnk_request_coordinator_new(p, topic) != 0 ||
         cnk_map_put(&shard->partitions, p->stream, p) != 0) {
         cnk_request_link_free(p);
@@ -181,7 +183,7 @@ int cnk_partition_new(cnk_shard *shard, const cnk_meta_topic *topic, int32_t num
         cnk_free(p);
         return CHRONIK_ENOMEM;
     }
-    cnk_list_push_back(&shard->expiry.partitions, &p->expiry.node);
+    cnk_housekeeping_partition_init(p);
     cnk_meta_leaders_ref(p->leaders);
     cnk_counter_add(&shard->stats.partitions, 1);
     *ret_partition = p;
@@ -193,15 +195,13 @@ void cnk_partition_free(cnk_partition *p) {
     cnk_replica_manifest_free(p->manifest);
     cnk_list_remove(&p->produce.blocked_node);
     cnk_list_remove(&p->starting_node);
-    cnk_list_remove(&p->rounds.node);
     cnk_list_remove(&p->moved_node);
-    cnk_list_remove(&p->expiry.node);
     cnk_list_remove(&p->confirm.question.node);
-    cnk_list_remove(&p->archive.again_node);
     cnk_request_link_free(p);
     cnk_meta_leaders_unref(p->leaders);
     cnk_free(p->up);
-    cnk_housekeeping_retention_unblock(p);
+    cnk_controller_partition_close(p);
+    cnk_housekeeping_partition_close(p);
     cnk_free(p);
 }
 
@@ -233,12 +233,12 @@ void cnk_partition_made(cnk_partition *p) {
 }
 
 /* A replica whose start has failed for good is replaced, too. */
-void cnk_partition_renew(cnk_partition *p, int32_t from) {
-    if (cnk_list_linked(&p->starting_node)) return;
+bool cnk_partition_renew(cnk_partition *p) {
+    if (cnk_list_linked(&p->starting_node)) return false;
 
     move_to(p, CNK_LIFE_RENEWING);
-    p->renew_from = from;
     begin_later(p);
+    return true;
 }
 
 static void add_again(cnk_shard *shard, cnk_uuid topic_id) {

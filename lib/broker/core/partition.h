@@ -12,8 +12,8 @@ void cnk_partition_free(cnk_partition *p);
 void cnk_partition_create(cnk_partition *p);
 /* Notes that the partition has got its replica. */
 void cnk_partition_made(cnk_partition *p);
-/* Has a copy from that node replace the replica, unless the partition waits for something else. */
-void cnk_partition_renew(cnk_partition *p, int32_t from);
+/* Has a copy replace the replica. Returns false if the partition waits for something else. */
+bool cnk_partition_renew(cnk_partition *p);
 /* Takes a CREATING or STARTING partition as far as it gets, and tries the rest later. */
 void cnk_partition_begin(cnk_partition *p);
 bool cnk_partitions_retry(cnk_shard *shard); /* true: some have to be tried again */

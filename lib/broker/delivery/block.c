@@ -1,6 +1,7 @@
 /* See block.h. */
 #include "broker/delivery/block.h"
 
+#include "broker/delivery/queue.h"
 #include "broker/request/fetch.h"
 #include "broker/shard/route.h"
 #include "platform/base/mem.h"
@@ -52,7 +53,7 @@ int cnk_delivery_block_read(const cnk_partition *p, const cnk_block *asked) {
     if (b == NULL) return CHRONIK_ENOMEM;
     b->shard = p->shard;
     atomic_init(&b->refs, 1);
-    cnk_list_push_back(&p->shard->delivery.blocks, &b->node);
+    cnk_list_push_back(&p->shard->delivery->blocks, &b->node);
     b->context.tenant = b->tenant;
     b->part = (cnk_fetch_part){.route = {.topic_id = p->topic_id, .partition = p->number},
                                .leader_epoch = -1,
@@ -95,7 +96,7 @@ void cnk_delivery_block_unref(const cnk_shard *here, cnk_block *block) {
 }
 
 void cnk_delivery_blocks_close(cnk_shard *shard) {
-    CNK_LIST_EACH (node, &shard->delivery.blocks) {
+    CNK_LIST_EACH (node, &shard->delivery->blocks) {
         cnk_block *b = CNK_CONTAINER(node, cnk_block, node);
         cnk_list_remove(node);
         b->shard = NULL;

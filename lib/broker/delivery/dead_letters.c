@@ -19,6 +19,7 @@
 #include "broker/delivery/letter_topic.h"
 #include "broker/delivery/reasons.h"
 #include "broker/request/op_produce.h"
+#include "broker/request/request.h"
 #include "broker/shard/hand_over.h"
 #include "broker/shard/publish.h"
 #include "broker/shard/rights.h"

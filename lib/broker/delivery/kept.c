@@ -13,7 +13,7 @@ static void unlist_if_empty(cnk_share_queue *q) {
 static void forget_block(cnk_share_queue *q) {
     if (q->read.block == NULL) return;
 
-    q->shard->delivery.cached_bytes -= q->read.block->part.bytes;
+    q->shard->delivery->cached_bytes -= q->read.block->part.bytes;
     cnk_delivery_block_unref(q->shard, q->read.block);
     q->read.block = NULL;
     unlist_if_empty(q);
@@ -23,7 +23,7 @@ static void forget_plain(cnk_share_queue *q, size_t i) {
     cnk_plain **plains = q->read.plains;
     if (plains[i] == NULL) return;
 
-    q->shard->delivery.cached_bytes -= cnk_delivery_plain_bytes(plains[i]);
+    q->shard->delivery->cached_bytes -= cnk_delivery_plain_bytes(plains[i]);
     cnk_delivery_plain_free(plains[i]);
     memmove(plains + i, plains + i + 1, (LAST - i) * sizeof(cnk_plain *));
     plains[LAST] = NULL;
@@ -37,12 +37,12 @@ void cnk_delivery_keep_none(cnk_share_queue *q) {
 
 static void admit(cnk_share_queue *q, uint64_t bytes) {
     cnk_shard *shard = q->shard;
-    while (shard->delivery.cached_bytes > shard->broker->options.fetch_cold_bytes_max / CNK_DELIVERY_CACHED_PART)
-        cnk_delivery_keep_none(CNK_CONTAINER(shard->delivery.cached.next, cnk_share_queue, read.node));
+    while (shard->delivery->cached_bytes > shard->broker->options.fetch_cold_bytes_max / CNK_DELIVERY_CACHED_PART)
+        cnk_delivery_keep_none(CNK_CONTAINER(shard->delivery->cached.next, cnk_share_queue, read.node));
 
-    shard->delivery.cached_bytes += bytes;
+    shard->delivery->cached_bytes += bytes;
     cnk_list_remove(&q->read.node);
-    cnk_list_push_back(&shard->delivery.cached, &q->read.node);
+    cnk_list_push_back(&shard->delivery->cached, &q->read.node);
 }
 
 void cnk_delivery_keep(cnk_share_queue *q, cnk_block *block) {

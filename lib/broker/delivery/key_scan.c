@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "broker/delivery/acquire.h"
+#include "broker/request/request.h"
 #include "platform/base/mem.h"
 #include "storage/record/client_hashes.h"
 

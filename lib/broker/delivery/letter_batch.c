@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "broker/delivery/window.h"
+#include "broker/request/request.h"
 #include "platform/base/mem.h"
 #include "storage/record/record.h"
 

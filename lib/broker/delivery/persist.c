@@ -101,7 +101,7 @@ static void written(cnk_share_queue *q) {
     q->state.committed = q->state.sent;
     q->state.finished_committed = q->state.finished_sent;
     q->ready = true;
-    cnk_counter_add(&q->shard->delivery.stats[CNK_QUEUE_WRITES], 1);
+    cnk_counter_add(&q->shard->delivery->stats[CNK_QUEUE_WRITES], 1);
     cnk_delivery_wake_committed(q);
 }
 

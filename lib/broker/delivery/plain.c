@@ -1,6 +1,7 @@
 /* See plain.h. A record counts from its batch's first offset and time, so it keeps its bytes under a copy of that header. */
 #include "broker/delivery/plain.h"
 
+#include "broker/request/request.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "platform/codec/codec.h"

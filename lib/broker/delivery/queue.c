@@ -67,12 +67,12 @@ static void account(cnk_share_queue *q, uint64_t bytes) {
     cnk_shard *shard = q->shard;
     const uint64_t before = q->tenant_bytes, group_before = q->group_bytes;
     if (bytes == q->bytes) return;
-    cnk_counter_add(&shard->delivery.stats[CNK_QUEUE_BYTES], bytes);
-    cnk_counter_sub(&shard->delivery.stats[CNK_QUEUE_BYTES], q->bytes);
-    q->tenant_bytes = cnk_share_add(&shard->delivery.shares, q->tenant, bytes);
-    cnk_share_sub(&shard->delivery.shares, q->tenant, before);
-    q->group_bytes = cnk_share_add(&shard->delivery.group_shares, q->group_key, bytes);
-    cnk_share_sub(&shard->delivery.group_shares, q->group_key, group_before);
+    cnk_counter_add(&shard->delivery->stats[CNK_QUEUE_BYTES], bytes);
+    cnk_counter_sub(&shard->delivery->stats[CNK_QUEUE_BYTES], q->bytes);
+    q->tenant_bytes = cnk_share_add(&shard->delivery->shares, q->tenant, bytes);
+    cnk_share_sub(&shard->delivery->shares, q->tenant, before);
+    q->group_bytes = cnk_share_add(&shard->delivery->group_shares, q->group_key, bytes);
+    cnk_share_sub(&shard->delivery->group_shares, q->group_key, group_before);
     q->bytes = bytes;
 }
 
@@ -83,8 +83,8 @@ void cnk_delivery_account(cnk_share_queue *q) {
 
 static void set_gauge(cnk_share_queue *q, int stat, int64_t records) {
     int64_t *own = &q->gauges[stat - CNK_QUEUE_WAITING];
-    if (records > *own) cnk_counter_add(&q->shard->delivery.stats[stat], (uint64_t)(records - *own));
-    if (records < *own) cnk_counter_sub(&q->shard->delivery.stats[stat], (uint64_t)(*own - records));
+    if (records > *own) cnk_counter_add(&q->shard->delivery->stats[stat], (uint64_t)(records - *own));
+    if (records < *own) cnk_counter_sub(&q->shard->delivery->stats[stat], (uint64_t)(*own - records));
     *own = records;
 }
 
@@ -208,10 +208,10 @@ bool cnk_delivery_keeps_failing(const cnk_queue_retry *retry) { return retry->pa
 /* ---- limits ----------------------------------------------------------------------------------------------------- */
 
 bool cnk_delivery_memory_full(const cnk_shard *shard, uint64_t tenant, uint64_t group_key, uint64_t limit) {
-    const uint64_t all = cnk_counter_get(&shard->delivery.stats[CNK_QUEUE_BYTES]);
+    const uint64_t all = cnk_counter_get(&shard->delivery->stats[CNK_QUEUE_BYTES]);
     if (all < limit / 4) return false;
-    const uint64_t *held = cnk_map_get(&shard->delivery.group_shares.held, group_key), own = held ? *held : 0;
-    return all + own >= limit || cnk_share_is_full(&shard->delivery.shares, tenant, own, limit);
+    const uint64_t *held = cnk_map_get(&shard->delivery->group_shares.held, group_key), own = held ? *held : 0;
+    return all + own >= limit || cnk_share_is_full(&shard->delivery->shares, tenant, own, limit);
 }
 
 int64_t cnk_delivery_lock_room(const cnk_share_queue *q) {

@@ -24,6 +24,22 @@
 #define CNK_DELIVERY_PLAINS_MAX 8   /* that an ordered queue keeps */
 #define CNK_DELIVERY_WHY_BYTES 512
 
+/* When a share group's lack of memory was logged last; trouble.c. */
+enum { CNK_QUEUE_NOTICES = 64 };
+typedef struct cnk_queue_notice {
+    uint64_t key; /* 0: never */
+    int64_t at_ms;
+} cnk_queue_notice;
+
+struct cnk_delivery_shard {
+    cnk_list queues;
+    cnk_list blocks, cached; /* records that queues have read; those kept for the next fetch, oldest first */
+    uint64_t cached_bytes;
+    cnk_shares shares, group_shares; /* of the queues' memory: by tenant, and by a hash of the group */
+    cnk_queue_notice notices[CNK_QUEUE_NOTICES];
+    cnk_counter stats[CNK_QUEUE_STATS];
+};
+
 #define CNK_DELIVERY_KEYS_STRAY                                                                                        \
     "No single partitioner explains where the keys are, so a key may have jobs in two partitions, and these have no "  \
     "order. Partitions were added after the jobs, or producers differ: librdkafka agrees with Java only with "         \
@@ -51,7 +67,7 @@ typedef struct cnk_share_queue {
     cnk_shard *shard;
     cnk_partition *p; /* NULL: dropped */
     cnk_text group;
-    cnk_list node; /* in shard->delivery.queues */
+    cnk_list node; /* in shard->delivery->queues */
     size_t refs;
     uint64_t tenant, group_key, bytes, tenant_bytes, group_bytes;
     int64_t gauges[CNK_QUEUE_STOPPED - CNK_QUEUE_WAITING + 1]; /* its part of the shard's */
@@ -102,7 +118,7 @@ typedef struct cnk_share_queue {
     struct {                                        /* acquire.c */
         cnk_block *block;                           /* NULL: none is kept */
         cnk_plain *plains[CNK_DELIVERY_PLAINS_MAX]; /* the last used first; NULL behind the last */
-        cnk_list node;                              /* in shard->delivery.cached, while it keeps any block */
+        cnk_list node;                              /* in shard->delivery->cached, while it keeps any block */
         int64_t used_ms;
         bool busy;
         bool failed;           /* the storage has failed at the last read */

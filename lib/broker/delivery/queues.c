@@ -86,7 +86,7 @@ int cnk_delivery_queue_new(cnk_partition *p, cnk_text group, uint64_t tenant, cn
                            .group_key = group_key,
                            .work.run = on_work,
                            .timer.fire = on_timer,
-                           .window.stats = shard->delivery.stats};
+                           .window.stats = shard->delivery->stats};
     cnk_list_init(&q->waiting);
     cnk_list_init(&q->blocked);
     cnk_list_init(&q->committing);
@@ -97,7 +97,7 @@ int cnk_delivery_queue_new(cnk_partition *p, cnk_text group, uint64_t tenant, cn
         cnk_free(q);
         return CHRONIK_ENOMEM;
     }
-    cnk_list_push_back(&shard->delivery.queues, &q->node);
+    cnk_list_push_back(&shard->delivery->queues, &q->node);
     cnk_shard_hold(shard);
     cnk_delivery_changed(q);
     *ret_queue = q;
@@ -114,7 +114,7 @@ void cnk_delivery_moved(const cnk_partition *p) {
 }
 
 void cnk_delivery_options_changed(cnk_shard *shard) {
-    CNK_LIST_EACH (node, &shard->delivery.queues) cnk_delivery_work_soon(CNK_CONTAINER(node, cnk_share_queue, node));
+    CNK_LIST_EACH (node, &shard->delivery->queues) cnk_delivery_work_soon(CNK_CONTAINER(node, cnk_share_queue, node));
 }
 
 void cnk_delivery_resign(cnk_partition *p) {
@@ -122,7 +122,21 @@ void cnk_delivery_resign(cnk_partition *p) {
 }
 
 void cnk_delivery_stop(cnk_shard *shard) {
-    CNK_LIST_EACH (node, &shard->delivery.queues) cnk_delivery_drop(CNK_CONTAINER(node, cnk_share_queue, node));
+    CNK_LIST_EACH (node, &shard->delivery->queues) cnk_delivery_drop(CNK_CONTAINER(node, cnk_share_queue, node));
+}
+
+int cnk_delivery_open(cnk_shard *shard) {
+    shard->delivery = cnk_calloc(1, sizeof *shard->delivery);
+    if (shard->delivery == NULL) return CHRONIK_ENOMEM;
+
+    cnk_list_init(&shard->delivery->queues);
+    cnk_list_init(&shard->delivery->blocks);
+    cnk_list_init(&shard->delivery->cached);
+    return 0;
+}
+
+void cnk_delivery_stats(const cnk_shard *shard, cnk_shard_stats *ret) {
+    for (int i = 0; i < CNK_QUEUE_STATS; i++) ret->queues[i] = cnk_counter_get(&shard->delivery->stats[i]);
 }
 
 void cnk_delivery_close(cnk_shard *shard) { cnk_delivery_blocks_close(shard); }

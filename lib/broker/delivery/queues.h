@@ -6,6 +6,11 @@
 
 struct cnk_share_queue;
 
+/* Makes shard->delivery, which cnk_free frees. Returns 0 or ENOMEM. */
+int cnk_delivery_open(cnk_shard *shard);
+/* Fills in the module's figures. Any thread. */
+void cnk_delivery_stats(const cnk_shard *shard, cnk_shard_stats *ret_stats);
+
 /* Makes the group's queue in a partition that this node leads. Returns 0, ENOMEM, or EAGAIN at the limit on memory. */
 int cnk_delivery_queue_new(cnk_partition *p, cnk_text group, uint64_t tenant, struct cnk_share_queue **ret_queue);
 

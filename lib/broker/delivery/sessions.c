@@ -24,7 +24,7 @@ static int64_t free_sessions(const cnk_shard *shard) {
     const cnk_broker *broker = shard->broker;
     uint64_t count = 0;
     for (size_t i = 0; i < broker->shard_count; i++)
-        count += cnk_counter_get(&broker->shards[i].delivery.stats[CNK_QUEUE_SESSIONS]);
+        count += cnk_counter_get(&broker->shards[i].delivery->stats[CNK_QUEUE_SESSIONS]);
     return cnk_meta_group_settings(shard->image, cnk_text_of("")).share_sessions_max - (int64_t)count;
 }
 
@@ -46,7 +46,7 @@ void cnk_broker_share_tenant_end(cnk_shard *shard, uint64_t tenant) {
 
 bool cnk_broker_share_session_begin(cnk_shard *shard) {
     if (free_sessions(shard) <= 0) return false;
-    cnk_counter_add(&shard->delivery.stats[CNK_QUEUE_SESSIONS], 1);
+    cnk_counter_add(&shard->delivery->stats[CNK_QUEUE_SESSIONS], 1);
     return true;
 }
 
@@ -60,7 +60,7 @@ static void take_back(cnk_delivery_window *w, uint64_t holder) {
 }
 
 static void release_locks(const release *r) {
-    CNK_LIST_EACH (node, &r->owner->delivery.queues) {
+    CNK_LIST_EACH (node, &r->owner->delivery->queues) {
         cnk_share_queue *q = CNK_CONTAINER(node, cnk_share_queue, node);
         const uint64_t version = q->window.version;
         if (q->window.totals.locked == 0) continue;
@@ -89,7 +89,7 @@ static void run_at_owner(chronik_post *post) {
 }
 
 void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder, cnk_share_ending how) {
-    cnk_counter_sub(&shard->delivery.stats[CNK_QUEUE_SESSIONS], 1);
+    cnk_counter_sub(&shard->delivery->stats[CNK_QUEUE_SESSIONS], 1);
     for (size_t i = 0; i < shard->broker->shard_count && !shard->stopping; i++) {
         release *r = cnk_malloc(sizeof *r);
         if (r == NULL) continue; /* the locks expire */

@@ -17,7 +17,7 @@ enum { RAISE_MS = 10000, RAISE_STOPPED_MS = 1000 }; /* well within the lives of 
 static int64_t now_ms_of(const cnk_shard *shard) { return (int64_t)(cnk_shard_now_ns(shard) / 1000000); }
 
 static cnk_queue_notice *notice_of(cnk_shard *shard, uint64_t key) {
-    return &shard->delivery.notices[cnk_hash_u64(key) % CNK_QUEUE_NOTICES];
+    return &shard->delivery->notices[cnk_hash_u64(key) % CNK_QUEUE_NOTICES];
 }
 
 static void tell_group(cnk_shard *shard, cnk_text group, uint64_t key, const char *text) {

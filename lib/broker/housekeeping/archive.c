@@ -28,6 +28,7 @@
 #include "broker/housekeeping/grace.h"
 #include "broker/housekeeping/op_backup.h"
 #include "broker/housekeeping/orphans.h"
+#include "broker/housekeeping/state.h"
 #include "broker/housekeeping/store_watch.h"
 #include "broker/shard/features.h"
 #include "broker/shard/look.h"
@@ -103,20 +104,20 @@ static void on_again(cnk_deadline *deadline);
 static void give_turns(cnk_archive *a, cnk_list *queue, const uint32_t *running, uint32_t most);
 
 int cnk_housekeeping_archive_new(cnk_shard *shard) {
-    shard->archive = cnk_calloc(1, sizeof *shard->archive);
-    if (shard->archive == NULL) return CHRONIK_ENOMEM;
-    shard->archive->shard = shard;
-    shard->archive->deadline.fire = on_due;
-    shard->archive->again_due.fire = on_again;
-    cnk_list_init(&shard->archive->again);
-    cnk_list_init(&shard->archive->unchecked);
-    cnk_list_init(&shard->archive->waiting);
+    shard->housekeeping->archive = cnk_calloc(1, sizeof *shard->housekeeping->archive);
+    if (shard->housekeeping->archive == NULL) return CHRONIK_ENOMEM;
+    shard->housekeeping->archive->shard = shard;
+    shard->housekeeping->archive->deadline.fire = on_due;
+    shard->housekeeping->archive->again_due.fire = on_again;
+    cnk_list_init(&shard->housekeeping->archive->again);
+    cnk_list_init(&shard->housekeeping->archive->unchecked);
+    cnk_list_init(&shard->housekeeping->archive->waiting);
     return 0;
 }
 
 void cnk_housekeeping_archive_free(cnk_shard *shard) {
-    cnk_free(shard->archive);
-    shard->archive = NULL;
+    cnk_free(shard->housekeeping->archive);
+    shard->housekeeping->archive = NULL;
 }
 
 static void due_in(cnk_archive *a, uint64_t ns) {
@@ -131,13 +132,14 @@ static uint64_t round_ns(const cnk_shard *shard) {
 }
 
 void cnk_housekeeping_archive_start(cnk_shard *shard) {
-    due_in(shard->archive, round_ns(shard));
+    due_in(shard->housekeeping->archive, round_ns(shard));
     cnk_housekeeping_store_watch_start(shard);
 }
 
 /* The last task may not have been all. What it has proposed is committed by then, mostly. */
 static void look_again(cnk_archive *a, cnk_partition *p) {
-    if (!cnk_list_linked(&p->archive.again_node)) cnk_list_push_back(&a->again, &p->archive.again_node);
+    if (!cnk_list_linked(&p->housekeeping->archive.again_node))
+        cnk_list_push_back(&a->again, &p->housekeeping->archive.again_node);
     if (a->shard->stopping || a->again_due.slot != 0) return;
     cnk_shard_deadline_set_reserved(a->shard, &a->again_due,
                                     cnk_shard_now_ns(a->shard) + AGAIN_NS); /* else in its round */
@@ -292,8 +294,8 @@ static cnk_segment_name name_of(const cnk_partition *p, const cnk_meta_topic *to
 static task *begin(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic, task_kind kind) {
     const cnk_broker_options *o = &a->shard->broker->options;
     if (kind == CHECK ? a->checking >= CHECKS_MAX : a->running >= TASKS_MAX) {
-        if (kind != CHECK && !cnk_list_linked(&p->archive.again_node))
-            cnk_list_push_back(&a->waiting, &p->archive.again_node);
+        if (kind != CHECK && !cnk_list_linked(&p->housekeeping->archive.again_node))
+            cnk_list_push_back(&a->waiting, &p->housekeeping->archive.again_node);
         return NULL;
     }
     task *k = task_new(a->shard, kind);
@@ -306,8 +308,8 @@ static task *begin(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
                                   .term = cnk_replica_term(p->replica),
                                   .key = make_key,
                                   .arg = k};
-    p->archive.busy = true;
-    if (kind != CHECK) p->archive.uploads_next = kind != UPLOAD;
+    p->housekeeping->archive.busy = true;
+    if (kind != CHECK) p->housekeeping->archive.uploads_next = kind != UPLOAD;
     ++*(kind == CHECK ? &a->checking : &a->running);
     return k;
 }
@@ -344,13 +346,14 @@ static const char *topic_name_of(const cnk_partition *p) {
 }
 
 static void succeeded(cnk_partition *p) {
-    if (p->archive.failures > 0) cnk_shard_problem_clear(p->shard, CNK_PROBLEM_UPLOAD_FAILING, topic_name_of(p));
-    p->archive.failures = 0;
+    if (p->housekeeping->archive.failures > 0)
+        cnk_shard_problem_clear(p->shard, CNK_PROBLEM_UPLOAD_FAILING, topic_name_of(p));
+    p->housekeeping->archive.failures = 0;
 }
 
 static void failed(const task *k, cnk_partition *p) {
-    const uint64_t pause_ns = cnk_backoff(1, p->archive.failures, PAUSE_MAX_S) * UINT64_C(1000000000);
-    p->archive.failures++;
+    const uint64_t pause_ns = cnk_backoff(1, p->housekeeping->archive.failures, PAUSE_MAX_S) * UINT64_C(1000000000);
+    p->housekeeping->archive.failures++;
     if (k->kind == UPLOAD && k->code == CHRONIK_ECORRUPT)
         cnk_shard_problem(k->shard, CNK_PROBLEM_UPLOAD_FAILING, topic_name_of(p),
                           "%s: an upload was damaged, on this disk or on its way, and will be tried again. "
@@ -361,15 +364,15 @@ static void failed(const task *k, cnk_partition *p) {
                           "%s: the object store could not be used, and will be tried again: %s", k->name.place,
                           reason(k));
     if (k->kind == FOLD || k->kind == UNFOLD) /* uploads do not wait for pages */
-        p->archive.page_ns = cnk_shard_now_ns(k->shard) + PAGE_PAUSE_ROUNDS * round_ns(k->shard);
+        p->housekeeping->archive.page_ns = cnk_shard_now_ns(k->shard) + PAGE_PAUSE_ROUNDS * round_ns(k->shard);
     else
-        p->archive.from_ns = cnk_shard_now_ns(k->shard) + pause_ns;
+        p->housekeeping->archive.from_ns = cnk_shard_now_ns(k->shard) + pause_ns;
 }
 
 static void done(chronik_job *job) {
     task *k = CNK_CONTAINER(job, task, job);
     cnk_shard *shard = k->shard;
-    cnk_archive *a = shard->archive;
+    cnk_archive *a = shard->housekeeping->archive;
     cnk_partition *p = cnk_shard_partition(shard, k->stream);
     if (p && !cnk_uuid_equal(&p->topic_id, &k->name.topic_id)) p = NULL;
     const bool uploaded = k->code == 0 && (k->kind == UPLOAD || k->kind == FOLD);
@@ -380,11 +383,11 @@ static void done(chronik_job *job) {
     }
     if (k->code == 0 && k->kind == DELETE && !k->orphan && p && p->manifest && p->replica)
         (void)cnk_replica_manifest_forget(p->manifest, p->replica, k->end_index); /* else they are deleted again */
-    if (p) p->archive.busy = false;
+    if (p) p->housekeeping->archive.busy = false;
     if (p && k->in_vain) {
-        p->archive.in_vain.first_index = k->upload.first_index;
-        p->archive.in_vain.bytes = k->pending_bytes;
-        p->archive.in_vain.end = k->upload.end;
+        p->housekeeping->archive.in_vain.first_index = k->upload.first_index;
+        p->housekeeping->archive.in_vain.bytes = k->pending_bytes;
+        p->housekeeping->archive.in_vain.end = k->upload.end;
     }
     if (p && (k->code == 0 || k->code == CHRONIK_ENOTFOUND || k->code == CHRONIK_ENOTLEADER))
         succeeded(p);
@@ -403,7 +406,7 @@ static void done(chronik_job *job) {
 static void swept(chronik_job *job) {
     task *k = CNK_CONTAINER(job, task, job);
     cnk_shard *shard = k->shard;
-    cnk_archive *a = shard->archive;
+    cnk_archive *a = shard->housekeeping->archive;
     cnk_publisher *pub = shard->broker->publisher;
     cnk_meta_command command;
     uint64_t index;
@@ -468,7 +471,7 @@ static void orphans_swept(chronik_job *job) {
         cnk_shard_notice(shard, CHRONIK_EIO,
                          "%s: the search for unused objects has ended early, and is repeated in a week: %s",
                          k->name.place, reason(k));
-    shard->archive->seeks_orphans = false;
+    shard->housekeeping->archive->seeks_orphans = false;
     task_free(k);
 }
 
@@ -482,9 +485,9 @@ static void orphans_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *
     const bool has_list = p->manifest && p->manifest->end_index > 0;
     const bool may_have_orphans = has_list || (topic->settings.stored && start > 0);
 
-    if (p->archive.week == 0 || !may_have_orphans || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER)
-        p->archive.week = week;
-    if (p->archive.week == week || a->seeks_orphans || cnk_replica_manifest_busy(p->manifest)) return;
+    if (p->housekeeping->archive.week == 0 || !may_have_orphans || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER)
+        p->housekeeping->archive.week = week;
+    if (p->housekeeping->archive.week == week || a->seeks_orphans || cnk_replica_manifest_busy(p->manifest)) return;
 
     const cnk_manifest empty = {.name = name_of(p, topic)}, *list = has_list ? p->manifest : &empty;
     const int64_t old_ms = cnk_housekeeping_grace_waived(a->shard, day_ms).now_ms - day_ms;
@@ -497,7 +500,7 @@ static void orphans_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *
     k->name = list->name;
     k->orphans = orphans;
     if (!topic->settings.searchable) cnk_housekeeping_orphans_add_splits(orphans);
-    p->archive.week = week;
+    p->housekeeping->archive.week = week;
     a->seeks_orphans = true;
     submit(k);
 }
@@ -529,8 +532,8 @@ static void upload(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
     const bool is_rest = topic->deleted && pending.bytes >= SEGMENT_MIN; /* no more records will come */
     if (pending.bytes == 0 || (pending.bytes < enough && !pending.presses && !is_rest)) return;
     const int64_t end = cnk_log_last_stable(cnk_replica_log(p->replica));
-    if (p->archive.in_vain.first_index == next && p->archive.in_vain.bytes == pending.bytes &&
-        p->archive.in_vain.end == end)
+    if (p->housekeeping->archive.in_vain.first_index == next &&
+        p->housekeeping->archive.in_vain.bytes == pending.bytes && p->housekeeping->archive.in_vain.end == end)
         return;
     if (cnk_tier_space_is_being_made(o->tier)) return;
     if (!may_upload(a, p) || !cnk_shard_feature_ready(a->shard, CNK_FEATURE_SEGMENTS)) return;
@@ -563,7 +566,7 @@ static bool fold_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *
 
 static bool page_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     const cnk_manifest *m = p->manifest;
-    if (m == NULL || m->count == 0 || cnk_shard_now_ns(a->shard) < p->archive.page_ns) return false;
+    if (m == NULL || m->count == 0 || cnk_shard_now_ns(a->shard) < p->housekeeping->archive.page_ns) return false;
     if (fold_if_due(a, p, topic)) return true;
     task *k = cnk_is_page(&m->segments->segment) ? begin(a, p, topic, UNFOLD) : NULL;
     if (k == NULL) return false;
@@ -630,35 +633,37 @@ static bool check_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic 
     task *k = begin(a, p, topic, CHECK);
     if (k)
         submit(k);
-    else if (a->checking > 0 && !cnk_list_linked(&p->archive.again_node))
-        cnk_list_push_back(&a->unchecked, &p->archive.again_node);
+    else if (a->checking > 0 && !cnk_list_linked(&p->housekeeping->archive.again_node))
+        cnk_list_push_back(&a->unchecked, &p->housekeeping->archive.again_node);
     return true;
 }
 
 static void lead(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     if (cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER || cnk_replica_manifest_busy(p->manifest)) return;
     if (drop_if_due(a, p)) return;
-    const bool uploads_first = p->archive.uploads_next;
+    const bool uploads_first = p->housekeeping->archive.uploads_next;
     if (topic->settings.stored && uploads_first) upload(a, p, topic);
-    if (p->archive.busy || page_if_due(a, p, topic) || delete_if_due(a, p, topic)) return;
+    if (p->housekeeping->archive.busy || page_if_due(a, p, topic) || delete_if_due(a, p, topic)) return;
     if (topic->settings.stored && !uploads_first) upload(a, p, topic);
 }
 
 /* After a failure the check comes last: a segment that stays lost must not keep newer records out of the store. */
 static void look(cnk_archive *a, cnk_partition *p) {
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(a->shard->image, &p->topic_id);
-    if (!cnk_partition_has_replica(p) || p->archive.busy || topic == NULL || !topic->online || topic->internal) return;
-    if (cnk_shard_now_ns(a->shard) < p->archive.from_ns) return;
+    if (!cnk_partition_has_replica(p) || p->housekeeping->archive.busy || topic == NULL || !topic->online ||
+        topic->internal)
+        return;
+    if (cnk_shard_now_ns(a->shard) < p->housekeeping->archive.from_ns) return;
     (void)cnk_shard_tiered_pass_gap(p); /* else with the next round */
     pass_deleted_segments(p);
     let_go(a, p, &topic->settings);
     orphans_due(a, p, topic);
-    if (p->archive.failures == 0 && check_if_due(a, p, topic)) {
+    if (p->housekeeping->archive.failures == 0 && check_if_due(a, p, topic)) {
         a->seen += cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
         return;
     }
     lead(a, p, topic);
-    if (p->archive.failures > 0 && !p->archive.busy) (void)check_if_due(a, p, topic);
+    if (p->housekeeping->archive.failures > 0 && !p->housekeeping->archive.busy) (void)check_if_due(a, p, topic);
 }
 
 /* Without memory for a task, a partition would come back into the list at once. So each one has one turn. */
@@ -667,7 +672,8 @@ static void give_turns(cnk_archive *a, cnk_list *queue, const uint32_t *running,
     const cnk_list *last = queue->prev;
     while (*running < most && !cnk_list_empty(queue)) {
         cnk_list *l = cnk_list_pop_front(queue);
-        if (!a->shard->stopping && !a->shard->fenced) look(a, CNK_CONTAINER(l, cnk_partition, archive.again_node));
+        if (!a->shard->stopping && !a->shard->fenced)
+            look(a, CNK_CONTAINER(l, cnk_housekeeping_partition, archive.again_node)->partition);
         if (l == last) break;
     }
     a->seen = seen;
@@ -696,7 +702,8 @@ static void on_again(cnk_deadline *deadline) {
     cnk_list_init(&due);
     while (!cnk_list_empty(&a->again)) cnk_list_push_back(&due, cnk_list_pop_front(&a->again));
     while (!cnk_list_empty(&due)) {
-        cnk_partition *p = CNK_CONTAINER(cnk_list_pop_front(&due), cnk_partition, archive.again_node);
+        cnk_partition *p =
+            CNK_CONTAINER(cnk_list_pop_front(&due), cnk_housekeeping_partition, archive.again_node)->partition;
         if (a->shard->stopping || a->shard->fenced) continue;
         if (cnk_replica_manifest_busy(p->manifest))
             look_again(a, p);

@@ -5,11 +5,6 @@
 
 #include "broker/shard/shard.h"
 
-typedef struct cnk_archive cnk_archive;
-/* Makes shard->archive, and starts nothing. Returns 0 or ENOMEM. */
-int cnk_housekeeping_archive_new(cnk_shard *shard);
-/* Frees shard->archive, if there is one. */
-void cnk_housekeeping_archive_free(cnk_shard *shard);
 /* Schedules the next round, and starts the watch of the store. Another call only makes up for a lack of memory. */
 void cnk_housekeeping_archive_start(cnk_shard *shard);
 

@@ -21,6 +21,7 @@
 
 #include "broker/housekeeping/clock_file.h"
 #include "broker/housekeeping/limits.h"
+#include "broker/housekeeping/state.h"
 #include "broker/shard/look.h"
 #include "broker/shard/op_peers.h"
 #include "broker/shard/problems.h"
@@ -66,13 +67,13 @@ int cnk_housekeeping_clock_new(cnk_shard *shard) {
     c->deadline.fire = on_note_due;
     c->last.wall_ms = c->last.caught_up_ms = cnk_shard_wall_ms(shard);
     c->last_ns = cnk_shard_now_ns(shard);
-    shard->clock = c;
+    shard->housekeeping->clock = c;
     return 0;
 }
 
 void cnk_housekeeping_clock_free(cnk_shard *shard) {
-    cnk_free(shard->clock);
-    shard->clock = NULL;
+    cnk_free(shard->housekeeping->clock);
+    shard->housekeeping->clock = NULL;
 }
 
 static int64_t wait_ms(const cnk_clock *c, int64_t span_ms) {
@@ -169,7 +170,7 @@ static int64_t skew_ms(const cnk_clock *c) { return skew_among(c, &(size_t){0});
 
 /* A jump back is followed at once, but not trusted. So its correction is no jump. */
 int64_t cnk_housekeeping_clock_schedule_ms(cnk_shard *shard, int64_t *ret_doubted_ms) {
-    cnk_clock *c = shard->clock, *first = shard->broker->shards[0].clock;
+    cnk_clock *c = shard->housekeeping->clock, *first = shard->broker->shards[0].housekeeping->clock;
     read_clock(c);
 
     size_t clocks;
@@ -194,7 +195,7 @@ int64_t cnk_housekeeping_clock_schedule_ms(cnk_shard *shard, int64_t *ret_doubte
 }
 
 int64_t cnk_housekeeping_clock_judge(cnk_shard *shard, int64_t span_ms, cnk_clock_doubt *ret_doubt) {
-    cnk_clock *c = shard->clock;
+    cnk_clock *c = shard->housekeeping->clock;
     read_clock(c);
 
     /* If only this node's clock has jumped, the majority's time leaves no doubt. */
@@ -216,7 +217,7 @@ int64_t cnk_housekeeping_clock_judge(cnk_shard *shard, int64_t span_ms, cnk_cloc
 
 int64_t cnk_housekeeping_clock_trusted_ms(cnk_shard *shard, int64_t span_ms) {
     cnk_clock_doubt doubt;
-    if (!shard->clock->started) return 0;
+    if (!shard->housekeeping->clock->started) return 0;
 
     const int64_t wall_ms = cnk_housekeeping_clock_judge(shard, span_ms, &doubt);
     return wall_ms - doubt.lag_ms;
@@ -224,7 +225,7 @@ int64_t cnk_housekeeping_clock_trusted_ms(cnk_shard *shard, int64_t span_ms) {
 
 /* If the jump back was a mistake, its correction is a jump forward, and the wait for that one makes up the rest of the span. */
 bool cnk_housekeeping_clock_may_redate(const cnk_shard *shard, int64_t span_ms) {
-    const cnk_clock *c = shard->clock;
+    const cnk_clock *c = shard->housekeeping->clock;
     const int64_t since_ms = c->last.wall_ms - c->last.lag_ms - c->last.set_back_ms;
     return c->last.set_back_ms == 0 || span_ms - wait_ms(c, span_ms) <= (since_ms > 0 ? since_ms : 0);
 }
@@ -277,11 +278,11 @@ static void sync_soon(cnk_clock *c) {
 void cnk_housekeeping_clock_start(cnk_shard *shard) {
     const cnk_broker *broker = shard->broker;
     const char *dir = broker->options.data_dir;
-    cnk_clock *c = shard->clock;
+    cnk_clock *c = shard->housekeeping->clock;
 
     c->started = true;
     c->last_ns = cnk_shard_now_ns(shard);
-    if (shard->index > 0) c->last = broker->shards[0].clock->last;
+    if (shard->index > 0) c->last = broker->shards[0].housekeeping->clock->last;
     atomic_store(&c->trusted.base_ms, cnk_shard_wall_ms(shard) - (int64_t)(c->last_ns / 1000000));
     atomic_store(&c->trusted.clocks, 1);
     if (shard->index > 0 || broker->options.retention_check_ms == 0) return;
@@ -349,7 +350,7 @@ static void on_note_due(cnk_deadline *deadline) {
 }
 
 void cnk_housekeeping_clock_survey(cnk_shard *first) {
-    cnk_clock *c = first->clock;
+    cnk_clock *c = first->housekeeping->clock;
     cnk_clock_doubt doubt;
     int64_t doubted_ms;
     (void)cnk_housekeeping_clock_judge(first, INT64_MAX, &doubt);
@@ -376,12 +377,14 @@ void cnk_housekeeping_clock_survey(cnk_shard *first) {
 }
 
 void cnk_housekeeping_clock_on_reading(cnk_shard *shard, void (*on_reading)(cnk_shard *shard)) {
-    shard->clock->on_reading = on_reading;
+    shard->housekeeping->clock->on_reading = on_reading;
 }
 
-int64_t cnk_housekeeping_clock_caught_up_ms(const cnk_shard *shard) { return shard->clock->last.caught_up_ms; }
+int64_t cnk_housekeeping_clock_caught_up_ms(const cnk_shard *shard) {
+    return shard->housekeeping->clock->last.caught_up_ms;
+}
 
 void cnk_housekeeping_clock_caught_up(cnk_shard *shard) {
-    shard->clock->last.caught_up_ms = cnk_shard_wall_ms(shard);
-    store(shard->clock);
+    shard->housekeeping->clock->last.caught_up_ms = cnk_shard_wall_ms(shard);
+    store(shard->housekeeping->clock);
 }

@@ -13,10 +13,6 @@ typedef struct cnk_clock_doubt {
     int64_t jump_ms; /* the clock just after its last jump in either direction; 0: there was none */
 } cnk_clock_doubt;
 
-/* Makes shard->clock. Returns 0 or ENOMEM. */
-int cnk_housekeeping_clock_new(cnk_shard *shard);
-/* Frees shard->clock, if there is one. */
-void cnk_housekeeping_clock_free(cnk_shard *shard);
 /* Compares the clock with its stored reading. Shard 0 must start first, before the loops run. */
 void cnk_housekeeping_clock_start(cnk_shard *shard);
 /* Reads the wall clock. Returns it, or the majority's if it is ahead of that, and the doubt for a limit of `span_ms`. */

@@ -36,6 +36,7 @@
 #include "broker/housekeeping/grace.h"
 #include "broker/housekeeping/limits.h"
 #include "broker/housekeeping/op_compaction.h"
+#include "broker/housekeeping/state.h"
 #include "broker/request/coordinators.h"
 #include "broker/request/link_events.h"
 #include "broker/shard/configs.h"
@@ -83,18 +84,18 @@ static void on_done(cnk_tier_compaction *round);
 static void begin_all(chronik_post *post);
 
 int cnk_housekeeping_compaction_new(cnk_shard *shard) {
-    shard->compactor = cnk_calloc(1, sizeof *shard->compactor);
-    if (shard->compactor == NULL) return CHRONIK_ENOMEM;
-    shard->compactor->shard = shard;
-    shard->compactor->deadline.fire = on_due;
-    shard->compactor->post.run = begin_all;
+    shard->housekeeping->compactor = cnk_calloc(1, sizeof *shard->housekeeping->compactor);
+    if (shard->housekeeping->compactor == NULL) return CHRONIK_ENOMEM;
+    shard->housekeeping->compactor->shard = shard;
+    shard->housekeeping->compactor->deadline.fire = on_due;
+    shard->housekeeping->compactor->post.run = begin_all;
     return 0;
 }
 
 void cnk_housekeeping_compaction_free(cnk_shard *shard) {
-    if (shard->compactor) cnk_free(shard->compactor->aborted);
-    cnk_free(shard->compactor);
-    shard->compactor = NULL;
+    if (shard->housekeeping->compactor) cnk_free(shard->housekeeping->compactor->aborted);
+    cnk_free(shard->housekeeping->compactor);
+    shard->housekeeping->compactor = NULL;
 }
 
 static void due_in(cnk_compactor *c, uint64_t ms) {
@@ -114,13 +115,13 @@ static uint64_t backoff_ms(const cnk_shard *shard) {
 }
 
 void cnk_housekeeping_compaction_start(cnk_shard *shard) {
-    shard->compactor->looked_ms = cnk_shard_wall_ms(shard);
-    shard->compactor->pause_ms = UINT64_MAX;
-    due_in(shard->compactor, backoff_ms(shard));
+    shard->housekeeping->compactor->looked_ms = cnk_shard_wall_ms(shard);
+    shard->housekeeping->compactor->pause_ms = UINT64_MAX;
+    due_in(shard->housekeeping->compactor, backoff_ms(shard));
 }
 
 void cnk_housekeeping_compaction_catch_up(cnk_shard *shard) {
-    cnk_compactor *c = shard->compactor;
+    cnk_compactor *c = shard->housekeeping->compactor;
 
     due_in(c, 0);
     c->is_idle = !c->busy && c->deadline.slot == 0;
@@ -128,7 +129,7 @@ void cnk_housekeeping_compaction_catch_up(cnk_shard *shard) {
 }
 
 bool cnk_housekeeping_compaction_is_behind(const cnk_shard *shard, bool after_first) {
-    const cnk_compactor *c = shard->compactor;
+    const cnk_compactor *c = shard->housekeeping->compactor;
     return !c->is_idle && (after_first || !c->has_compacted);
 }
 
@@ -150,7 +151,8 @@ static int64_t tombstones_end(const cnk_partition *p) {
 
 /* Returns the partition's end if a tombstone just before it must stay, or 0. The last record of a view has its checkpoint. */
 static int64_t spared_end(const cnk_compactor *c, const cnk_meta_topic *topic, const cnk_partition *p) {
-    const bool is_asked = c->sealed != c->done || p->compaction.is_erasing || topic->settings.has_tombstone_deadline;
+    const bool is_asked =
+        c->sealed != c->done || p->housekeeping->compaction.is_erasing || topic->settings.has_tombstone_deadline;
     if (!topic->settings.view && (is_asked || topic->internal)) return 0;
 
     return cnk_log_high_watermark(cnk_replica_log(p->replica));
@@ -168,13 +170,13 @@ static double ratio_of(uint64_t dirty_bytes, uint64_t clean_bytes) {
 
 /* The age of the partition's oldest record in the WAL. It came since the last look, whatever its producer's clock says. */
 static int64_t age_ms_of(const cnk_compactor *c, cnk_partition *p, const cnk_wal_place *oldest, int64_t now_ms) {
-    if (p->compaction.file_seq != oldest->file_seq) {
+    if (p->housekeeping->compaction.file_seq != oldest->file_seq) {
         const int64_t stamp_ms = oldest->entry.max_timestamp;
-        p->compaction.file_seq = oldest->file_seq;
-        p->compaction.since_ms = stamp_ms > c->looked_ms ? stamp_ms : c->looked_ms;
+        p->housekeeping->compaction.file_seq = oldest->file_seq;
+        p->housekeeping->compaction.since_ms = stamp_ms > c->looked_ms ? stamp_ms : c->looked_ms;
     }
-    if (p->compaction.since_ms > now_ms) p->compaction.since_ms = now_ms;
-    return now_ms - p->compaction.since_ms;
+    if (p->housekeeping->compaction.since_ms > now_ms) p->housekeeping->compaction.since_ms = now_ms;
+    return now_ms - p->housekeeping->compaction.since_ms;
 }
 
 /* Notes the WAL's file if the partition's records in it are due for compaction. */
@@ -223,10 +225,11 @@ static bool is_led(const cnk_partition *p) {
 static void warn(cnk_partition *p, const cnk_meta_topic *topic, cnk_limit which, const cnk_limit_verdict *v,
                  int64_t count) {
     const uint8_t bit = (uint8_t)(1u << which);
-    if (v->cause == CNK_HOLD_NONE) p->compaction.warned &= (uint8_t)~bit;
-    if (v->cause == CNK_HOLD_NONE || (p->compaction.warned & bit) || count <= 0 || topic->internal) return;
+    if (v->cause == CNK_HOLD_NONE) p->housekeeping->compaction.warned &= (uint8_t)~bit;
+    if (v->cause == CNK_HOLD_NONE || (p->housekeeping->compaction.warned & bit) || count <= 0 || topic->internal)
+        return;
 
-    p->compaction.warned |= bit;
+    p->housekeeping->compaction.warned |= bit;
     cnk_housekeeping_expiry_log_held(p->shard, which, topic, (uint64_t)count, v);
 }
 
@@ -235,7 +238,7 @@ static void warn_of_lag(cnk_partition *p, const cnk_meta_topic *topic, const cnk
     warn(p, topic, CNK_LIMIT_LAG, lag, cnk_log_end(log) - cnk_log_start(log));
 }
 
-unsigned cnk_housekeeping_compaction_waits(const cnk_partition *p) { return p->compaction.warned; }
+unsigned cnk_housekeeping_compaction_waits(const cnk_partition *p) { return p->housekeeping->compaction.warned; }
 
 void cnk_housekeeping_compaction_warn(cnk_shard *shard, const cnk_meta_topic *topic) {
     const cnk_topic_settings s = cnk_housekeeping_limits_agreed(shard, topic);
@@ -245,7 +248,7 @@ void cnk_housekeeping_compaction_warn(cnk_shard *shard, const cnk_meta_topic *to
         if (!cnk_partition_has_replica(p)) continue;
 
         const cnk_limit_verdict lag = cnk_housekeeping_grace_of_partition(p, topic, &s, CNK_LIMIT_LAG);
-        p->compaction.warned = 0;
+        p->housekeeping->compaction.warned = 0;
         warn_of_lag(p, topic, &lag);
     }
 }
@@ -272,25 +275,26 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, const cnk_topic_
     double ratio = dirt.clean_to < end ? ratio_of(dirt.dirty_bytes, dirt.clean_bytes) : 0;
     const bool tombstones = dead.limit >= 0 && has_old_tombstones(c, topic, p, &dirt, dead.now_ms);
     warn(p, topic, CNK_LIMIT_TOMBSTONES, &dead, !tombstones && has_old_tombstones(c, topic, p, &dirt, now_ms));
-    p->compaction.is_erasing &= tombstones;
+    p->housekeeping->compaction.is_erasing &= tombstones;
 
     const bool redates = has_late_date(p, &dirt, &dead, now_ms), for_tombstones = tombstones || redates;
     if (ratio <= 0 && !for_tombstones) return;
     if (ratio > c->dirtiest) c->dirtiest = ratio;
     const bool all = c->sealed != c->done, late = ratio > 0 && is_late(s, &dirt, now_ms);
     const bool due = ratio > s->dirty_ratio || late ||
-                     (for_tombstones && now_ms - p->compaction.round_ms >= (int64_t)backoff_ms(c->shard));
-    if (p->compaction.round_ms > now_ms)
-        p->compaction.round_ms = p->compaction.from_ms = 0; /* the clock was set back */
+                     (for_tombstones && now_ms - p->housekeeping->compaction.round_ms >= (int64_t)backoff_ms(c->shard));
+    if (p->housekeeping->compaction.round_ms > now_ms)
+        p->housekeeping->compaction.round_ms = p->housekeeping->compaction.from_ms = 0; /* the clock was set back */
 
-    const bool waits = all ? p->compaction.done_for == c->sealed : now_ms < p->compaction.from_ms || !due;
-    if (waits && !p->compaction.is_erasing) return;
+    const bool waits =
+        all ? p->housekeeping->compaction.done_for == c->sealed : now_ms < p->housekeeping->compaction.from_ms || !due;
+    if (waits && !p->housekeeping->compaction.is_erasing) return;
     if (cnk_controller_catch_up_check_need(p)) {
         c->spared = true;
         return;
     }
     if (late) ratio += 1;
-    if (p->compaction.is_erasing) ratio += 2;
+    if (p->housekeeping->compaction.is_erasing) ratio += 2;
     if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end, lag, dead, redates};
 }
 
@@ -415,10 +419,10 @@ static bool wait_for_records(cnk_compactor *c) {
             cnk_partition *p = cnk_shard_partition(c->shard, topic->partitions[i].stream);
             if (!is_led(p)) continue;
             const cnk_log *log = cnk_replica_log(p->replica);
-            if (c->pack_looks == 0) p->compaction.asked_end = cnk_log_end(log);
+            if (c->pack_looks == 0) p->housekeeping->compaction.asked_end = cnk_log_end(log);
             cnk_wal_place oldest;
             if (cnk_wal_find_offset(cnk_replica_stream(p->replica), cnk_log_cold_end(log), &oldest) != 0) continue;
-            if (oldest.entry.base_offset >= p->compaction.asked_end) continue;
+            if (oldest.entry.base_offset >= p->housekeeping->compaction.asked_end) continue;
             waiting = true;
             committed |= oldest.entry.base_offset < cnk_log_high_watermark(log);
         }
@@ -453,11 +457,11 @@ static void on_due(cnk_deadline *deadline) {
         return;
     }
     const candidate chosen = choose(c, now_ms);
-    cnk_counter_add(&shard->stats.dirty_permille,
-                    (uint64_t)(c->dirtiest * 1000) - cnk_counter_get(&shard->stats.dirty_permille));
+    cnk_counter_add(&shard->housekeeping->stats.dirty_permille,
+                    (uint64_t)(c->dirtiest * 1000) - cnk_counter_get(&shard->housekeeping->stats.dirty_permille));
     const bool allowed = in_hours(option_text(shard, "log.cleaner.hours"), now_ms);
     if (allowed) seal_due_file(c);
-    if (chosen.p && (c->sealed != c->done || allowed || chosen.p->compaction.is_erasing)) {
+    if (chosen.p && (c->sealed != c->done || allowed || chosen.p->housekeeping->compaction.is_erasing)) {
         begin(c, &chosen, now_ms);
         return;
     }
@@ -475,10 +479,10 @@ static void report_round(cnk_partition *p, const cnk_meta_topic *topic, const cn
         cnk_shard_problem(p->shard, CNK_PROBLEM_COMPACTION_FAILING, topic->name,
                           "partition %d of topic %s cannot be compacted: %s", (int)p->number, topic->name,
                           round->error.text[0] ? round->error.text : chronik_strerror(round->code));
-    else if (p->compaction.has_failed)
+    else if (p->housekeeping->compaction.has_failed)
         cnk_shard_problem_clear(p->shard, CNK_PROBLEM_COMPACTION_FAILING, topic->name);
 
-    p->compaction.has_failed = round->code != 0;
+    p->housekeeping->compaction.has_failed = round->code != 0;
 }
 
 static void on_done(cnk_tier_compaction *round) {
@@ -491,7 +495,7 @@ static void on_done(cnk_tier_compaction *round) {
     c->shard->compacting = 0;
     cnk_free(c->aborted);
     c->aborted = NULL;
-    if (p) p->compaction.is_erasing = false;
+    if (p) p->housekeeping->compaction.is_erasing = false;
     if (p && p->replica) cnk_housekeeping_compaction_forget_aborted(p);
     if (p && p->replica && round->code == 0 && round->removed_to == cnk_log_high_watermark(cnk_replica_log(p->replica)))
         cnk_shard_gap_at_end_found(p);
@@ -502,10 +506,10 @@ static void on_done(cnk_tier_compaction *round) {
     if (shard->stopping || shard->fenced) return;
     if (topic && !round->more) {
         const int64_t young_ms = c->round_lag_ms / 16;
-        p->compaction.done_for = c->round_for;
-        p->compaction.round_ms = c->looked_ms;
-        p->compaction.from_ms = c->looked_ms + (young_ms < YOUNG_MS_MAX ? young_ms : YOUNG_MS_MAX);
-        if (round->code) p->compaction.from_ms = c->looked_ms + FAILED_MS;
+        p->housekeeping->compaction.done_for = c->round_for;
+        p->housekeeping->compaction.round_ms = c->looked_ms;
+        p->housekeeping->compaction.from_ms = c->looked_ms + (young_ms < YOUNG_MS_MAX ? young_ms : YOUNG_MS_MAX);
+        if (round->code) p->housekeeping->compaction.from_ms = c->looked_ms + FAILED_MS;
     }
     if (topic && round->code == CHRONIK_ECORRUPT) cnk_shard_damage_found(shard->broker, p->stream);
     if (topic && round->code != CHRONIK_ESHUTDOWN) report_round(p, topic, round);
@@ -518,15 +522,15 @@ bool cnk_housekeeping_compaction_erase_spared(cnk_partition *p, const cnk_meta_t
     if (!has_key || !topic->settings.compact || topic->settings.view || !p->shard->broker->options.compaction)
         return false;
 
-    p->compaction.is_erasing = true;
-    due_in(p->shard->compactor, 0);
+    p->housekeeping->compaction.is_erasing = true;
+    due_in(p->shard->housekeeping->compactor, 0);
     return true;
 }
 
 /* ---- all at once ------------------------------------------------------------------------------------------------ */
 
 void cnk_housekeeping_compaction_now(cnk_shard *shard) {
-    cnk_compactor *c = shard->compactor;
+    cnk_compactor *c = shard->housekeeping->compactor;
     atomic_fetch_add(&c->asked, 1);
     if (atomic_exchange(&c->posted, true)) return;
     cnk_shard_hold(shard);
@@ -546,7 +550,7 @@ static void begin_all(chronik_post *post) {
 }
 
 bool cnk_housekeeping_compaction_is_done(const cnk_shard *shard) {
-    const cnk_compactor *c = shard->compactor;
+    const cnk_compactor *c = shard->housekeeping->compactor;
     return atomic_load(&c->asked) == atomic_load(&c->done);
 }
 

@@ -4,11 +4,6 @@
 
 #include "broker/shard/shard.h"
 
-typedef struct cnk_compactor cnk_compactor;
-/* Makes shard->compactor, and starts nothing. Returns 0 or ENOMEM. */
-int cnk_housekeeping_compaction_new(cnk_shard *shard);
-/* Frees shard->compactor, if there is one. */
-void cnk_housekeeping_compaction_free(cnk_shard *shard);
 /* Schedules the first look for partitions to compact. */
 void cnk_housekeeping_compaction_start(cnk_shard *shard);
 /* Logs what compaction will delete of a topic that has a new hold. */

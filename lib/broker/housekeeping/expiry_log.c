@@ -11,6 +11,7 @@
 #include "broker/housekeeping/grace.h"
 #include "broker/housekeeping/limits.h"
 #include "broker/housekeeping/retention.h"
+#include "broker/housekeeping/state.h"
 #include "broker/shard/problems.h"
 #include "platform/base/mem.h"
 #include "replication/meta/retention_group.h"
@@ -78,17 +79,17 @@ int cnk_housekeeping_expiry_log_new(cnk_shard *shard) {
     log->deadline.fire = on_due;
     log->next_watch.fire = on_watch;
     cnk_list_init(&log->notes);
-    shard->expiry_log = log;
+    shard->housekeeping->expiry_log = log;
     return 0;
 }
 
 void cnk_housekeeping_expiry_log_free(cnk_shard *shard) {
-    if (shard->expiry_log == NULL) return;
+    if (shard->housekeeping->expiry_log == NULL) return;
 
-    for (cnk_list *node; (node = cnk_list_pop_front(&shard->expiry_log->notes)) != NULL;)
+    for (cnk_list *node; (node = cnk_list_pop_front(&shard->housekeeping->expiry_log->notes)) != NULL;)
         cnk_free(CNK_CONTAINER(node, expiry_note, node));
-    cnk_free(shard->expiry_log);
-    shard->expiry_log = NULL;
+    cnk_free(shard->housekeeping->expiry_log);
+    shard->housekeeping->expiry_log = NULL;
 }
 
 /* ---- lines ------------------------------------------------------------------------------------------------------ */
@@ -202,7 +203,7 @@ static void log_note(cnk_expiry_log *log, const expiry_note *n) {
 }
 
 void cnk_housekeeping_expiry_log_flush(cnk_shard *shard) {
-    cnk_expiry_log *log = shard->expiry_log;
+    cnk_expiry_log *log = shard->housekeeping->expiry_log;
     cnk_shard_deadline_clear(shard, &log->deadline);
 
     for (cnk_list *node; (node = cnk_list_pop_front(&log->notes)) != NULL;) {
@@ -308,7 +309,7 @@ static void on_watch(cnk_deadline *deadline) {
 
 /* Without memory for the timer, only the log tells of the wait. */
 void cnk_housekeeping_expiry_log_watch(cnk_shard *shard) {
-    cnk_deadline *watch = &shard->expiry_log->next_watch;
+    cnk_deadline *watch = &shard->housekeeping->expiry_log->next_watch;
     if (watch->slot != 0 || shard->stopping || shard->broker->options.problems == NULL) return;
 
     (void)cnk_shard_deadline_set(shard, watch, cnk_shard_now_ns(shard) + GATHER_NS);
@@ -358,16 +359,16 @@ static void add(cnk_expiry_log *log, expiry_note *note, cnk_text subject) {
 }
 
 void cnk_housekeeping_expiry_log_gone(cnk_shard *shard, cnk_limit which, cnk_text subject, uint64_t count) {
-    cnk_counter_add(&shard->stats.expired[which], count);
+    cnk_counter_add(&shard->housekeeping->stats.expired[which], count);
     if (count == 0 || subject.len == 0) return;
 
-    add(shard->expiry_log, &(expiry_note){.which = which, .count = count}, subject);
-    flush_by(shard->expiry_log, shard->expiry_log->gone_from_ns[which]);
+    add(shard->housekeeping->expiry_log, &(expiry_note){.which = which, .count = count}, subject);
+    flush_by(shard->housekeeping->expiry_log, shard->housekeeping->expiry_log->gone_from_ns[which]);
 }
 
 void cnk_housekeeping_expiry_log_held(cnk_shard *shard, cnk_limit which, const cnk_meta_topic *topic, uint64_t count,
                                       const cnk_limit_verdict *verdict) {
-    cnk_expiry_log *log = shard->expiry_log;
+    cnk_expiry_log *log = shard->housekeeping->expiry_log;
     if (topic == NULL) log->waits[which] = count > 0 ? *verdict : (cnk_limit_verdict){0};
     if (count == 0 || verdict->cause == CNK_HOLD_NONE) return;
 

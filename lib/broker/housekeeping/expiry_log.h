@@ -5,10 +5,6 @@
 #include "broker/shard/shard.h"
 #include "replication/meta/limit.h"
 
-/* Makes shard->expiry_log. Returns 0 or ENOMEM. */
-int cnk_housekeeping_expiry_log_new(cnk_shard *shard);
-/* Frees shard->expiry_log, if there is one. */
-void cnk_housekeeping_expiry_log_free(cnk_shard *shard);
 /* Notes that so many items of a topic or group expire. With an empty subject they are only counted. */
 void cnk_housekeeping_expiry_log_gone(cnk_shard *shard, cnk_limit which, cnk_text subject, uint64_t count);
 /* Notes that so many items would expire but for the verdict. `topic` is NULL for a limit that belongs to no topic. */

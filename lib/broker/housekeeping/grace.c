@@ -10,6 +10,7 @@
 
 #include "broker/housekeeping/clock.h"
 #include "broker/housekeeping/limits.h"
+#include "broker/housekeeping/state.h"
 #include "broker/shard/look.h"
 #include "broker/shard/publish.h"
 #include "platform/base/assert.h"
@@ -20,8 +21,8 @@
 static bool yields_to_disk(cnk_shard *shard, const cnk_hold *hold) {
     if (!cnk_housekeeping_limits_room_is_short(shard)) return false;
 
-    if (hold->since_ms > shard->grace.ended_ms) {
-        shard->grace.ended_ms = hold->since_ms;
+    if (hold->since_ms > shard->housekeeping->grace.ended_ms) {
+        shard->housekeeping->grace.ended_ms = hold->since_ms;
         cnk_shard_notice(shard, CHRONIK_ENOSPC,
                          "disk space is low, so limits that have become stricter delete without a grace period");
     }
@@ -60,7 +61,7 @@ static void apply_clock(cnk_shard *shard, int64_t span_ms, cnk_limit_verdict *v)
 static int64_t partition_grace_ms(const cnk_partition *p, const cnk_topic_settings *s, cnk_limit which,
                                   const cnk_hold *hold) {
     const int64_t ms = cnk_rules_grace_ms(cnk_publisher_meta_options(p->shard->broker->publisher), which, hold->cause);
-    if (hold->since_ms <= p->grace.empty_ms) return 0;
+    if (hold->since_ms <= p->housekeeping->grace.empty_ms) return 0;
     if (hold->cause != CNK_HOLD_CHANGE) return ms;
 
     /* Nobody expects a topic with so short a retention to keep much. */
@@ -133,6 +134,6 @@ void cnk_housekeeping_grace_changed(cnk_shard *shard, const cnk_meta_topic *topi
     for (int32_t i = 0; since_ms > 0 && i < topic->partition_count; i++) {
         cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
         const cnk_log *log = p && p->replica ? cnk_replica_log(p->replica) : NULL;
-        if (log && cnk_log_start(log) >= cnk_log_end(log)) p->grace.empty_ms = since_ms;
+        if (log && cnk_log_start(log) >= cnk_log_end(log)) p->housekeeping->grace.empty_ms = since_ms;
     }
 }

@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "broker/housekeeping/state.h"
 #include "broker/shard/op_peers.h"
 #include "broker/shard/problems.h"
 #include "broker/shard/publish.h"
@@ -67,11 +68,11 @@ static bool is_any_disk_short(const cnk_shard *shard) {
 bool cnk_housekeeping_limits_room_is_short(cnk_shard *shard) {
     const uint64_t now_ns = cnk_shard_now_ns(shard);
 
-    if (now_ns >= shard->limits.room_until_ns) {
-        shard->limits.room_is_short = is_any_disk_short(shard);
-        shard->limits.room_until_ns = now_ns + ROOM_FRESH_NS;
+    if (now_ns >= shard->housekeeping->limits.room_until_ns) {
+        shard->housekeeping->limits.room_is_short = is_any_disk_short(shard);
+        shard->housekeeping->limits.room_until_ns = now_ns + ROOM_FRESH_NS;
     }
-    return shard->limits.room_is_short;
+    return shard->housekeeping->limits.room_is_short;
 }
 
 /* The metadata may have no leader that records the rules, so the wait is bounded. */

@@ -18,6 +18,7 @@
 #include "broker/housekeeping/expiry_log.h"
 #include "broker/housekeeping/grace.h"
 #include "broker/housekeeping/producer_expiry.h"
+#include "broker/housekeeping/state.h"
 #include "broker/shard/configs.h"
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
@@ -32,49 +33,53 @@ static bool go_on(cnk_shard *shard);
 static void look(cnk_partition *p, const cnk_limit_verdict *verdict);
 
 static void count(cnk_shard *shard) {
-    cnk_counter *c = &shard->stats.producers;
+    cnk_counter *c = &shard->housekeeping->stats.producers;
     cnk_counter_add(c, cnk_replica_shard_producers(shard->replicas) - cnk_counter_get(c));
 }
 
 void cnk_expiry_watch(cnk_shard *shard) {
     count(shard);
     const cnk_broker_options *o = &shard->broker->options;
-    if (shard->expiry.deadline.slot != 0 || cnk_replica_shard_producers(shard->replicas) == 0) return;
+    struct cnk_expiry_rounds *rounds = &shard->housekeeping->expiry;
+    if (rounds->deadline.slot != 0 || cnk_replica_shard_producers(shard->replicas) == 0) return;
     if (o->producer_expiration_ms <= 0 || shard->stopping || shard->fenced) return;
-    shard->expiry.deadline.fire = on_due;
-    cnk_shard_deadline_set_reserved(shard, &shard->expiry.deadline,
+    rounds->deadline.fire = on_due;
+    cnk_shard_deadline_set_reserved(shard, &rounds->deadline,
                                     cnk_shard_now_ns(shard) + (uint64_t)o->producer_check_ms * UINT64_C(1000000));
 }
 
 void cnk_expiry_catch_up(cnk_shard *shard) {
     if (shard->broker->options.producer_expiration_ms <= 0) return;
 
-    CNK_LIST_EACH (node, &shard->expiry.partitions) {
-        cnk_partition *p = CNK_CONTAINER(node, cnk_partition, expiry.node);
-        if (p->expiry.bound == 0) p->expiry.bound = p->expiry.led_end;
+    struct cnk_expiry_rounds *rounds = &shard->housekeeping->expiry;
+    CNK_LIST_EACH (node, &rounds->partitions) {
+        cnk_partition *p = CNK_CONTAINER(node, cnk_housekeeping_partition, expiry.node)->partition;
+        if (p->housekeeping->expiry.bound == 0) p->housekeeping->expiry.bound = p->housekeeping->expiry.led_end;
     }
 
-    cnk_shard_deadline_clear(shard, &shard->expiry.deadline);
-    shard->expiry.deadline.fire = on_due;
-    on_due(&shard->expiry.deadline);
+    cnk_shard_deadline_clear(shard, &rounds->deadline);
+    rounds->deadline.fire = on_due;
+    on_due(&rounds->deadline);
 }
 
 void cnk_expiry_led(cnk_partition *p) {
-    p->expiry.led_end = p->expiry.mark = cnk_log_end(cnk_replica_log(p->replica));
-    p->expiry.mark_ns = cnk_shard_now_ns(p->shard);
-    p->expiry.bound = 0;
-    p->expiry.index = 0;
+    struct cnk_partition_expiry *e = &p->housekeeping->expiry;
+    e->led_end = e->mark = cnk_log_end(cnk_replica_log(p->replica));
+    e->mark_ns = cnk_shard_now_ns(p->shard);
+    e->bound = 0;
+    e->index = 0;
 }
 
 static void on_due(cnk_deadline *deadline) {
-    cnk_shard *shard = CNK_CONTAINER(deadline, cnk_shard, expiry.deadline);
+    cnk_shard *shard = CNK_CONTAINER(deadline, cnk_housekeeping_shard, expiry.deadline)->shard;
     if (shard->stopping || shard->fenced) return;
-    if (!shard->expiry.going) shard->expiry.round++;
-    shard->expiry.going = go_on(shard);
-    if (!shard->expiry.going)
+    struct cnk_expiry_rounds *rounds = &shard->housekeeping->expiry;
+    if (!rounds->going) rounds->round++;
+    rounds->going = go_on(shard);
+    if (!rounds->going)
         cnk_expiry_watch(shard);
     else if (cnk_shard_deadline_set(shard, deadline, cnk_shard_now_ns(shard) + PAUSE_NS) != 0)
-        shard->expiry.going = false; /* the rest has its turn in the next round */
+        rounds->going = false; /* the rest has its turn in the next round */
 }
 
 /* A value that is set at run time was asked for. */
@@ -89,14 +94,16 @@ static cnk_limit_verdict judge(cnk_shard *shard) {
 /* True: the round is not over. Partitions go to the end of the list when they have been looked at. */
 static bool go_on(cnk_shard *shard) {
     const cnk_limit_verdict verdict = judge(shard);
-    for (uint32_t looks = 0; !cnk_list_empty(&shard->expiry.partitions); looks++) {
-        cnk_partition *p = CNK_CONTAINER(shard->expiry.partitions.next, cnk_partition, expiry.node);
-        if (p->expiry.round == shard->expiry.round) return false;
+    struct cnk_expiry_rounds *rounds = &shard->housekeeping->expiry;
+    for (uint32_t looks = 0; !cnk_list_empty(&rounds->partitions); looks++) {
+        cnk_partition *p = CNK_CONTAINER(rounds->partitions.next, cnk_housekeeping_partition, expiry.node)->partition;
+        struct cnk_partition_expiry *e = &p->housekeeping->expiry;
+        if (e->round == rounds->round) return false;
         if (looks >= LOOKS_MAX) return true;
         if (p->replica) looks += cnk_log_producer_count(cnk_replica_log(p->replica));
-        p->expiry.round = shard->expiry.round;
-        cnk_list_remove(&p->expiry.node);
-        cnk_list_push_back(&shard->expiry.partitions, &p->expiry.node);
+        e->round = rounds->round;
+        cnk_list_remove(&e->node);
+        cnk_list_push_back(&rounds->partitions, &e->node);
         look(p, &verdict);
     }
     return false;
@@ -105,11 +112,12 @@ static bool go_on(cnk_shard *shard) {
 /* Returns the offset before which all producers have stopped retrying, or 0 if the mark is too young. */
 static int64_t take_mark(cnk_partition *p) {
     const uint64_t now_ns = cnk_shard_now_ns(p->shard);
-    const int64_t mark = p->expiry.mark;
-    if (now_ns - p->expiry.mark_ns < CNK_LOG_RETRY_S * UINT64_C(1000000000)) return 0;
+    struct cnk_partition_expiry *e = &p->housekeeping->expiry;
+    const int64_t mark = e->mark;
+    if (now_ns - e->mark_ns < CNK_LOG_RETRY_S * UINT64_C(1000000000)) return 0;
 
-    p->expiry.mark = cnk_log_end(cnk_replica_log(p->replica));
-    p->expiry.mark_ns = now_ns;
+    e->mark = cnk_log_end(cnk_replica_log(p->replica));
+    e->mark_ns = now_ns;
     return mark;
 }
 
@@ -118,9 +126,10 @@ static bool evict(cnk_partition *p) {
     const cnk_log *log = cnk_replica_log(p->replica);
     const int64_t before = take_mark(p);
     const uint32_t idle = cnk_log_producers_exceed(log, 1) ? cnk_log_expirable(log, CUTOFF_MAX, before) : 0;
-    if (idle == 0 || cnk_replica_propose_expiry(p->replica, CUTOFF_MAX, before, &p->expiry.index) != 0) return false;
+    if (idle == 0 || cnk_replica_propose_expiry(p->replica, CUTOFF_MAX, before, &p->housekeeping->expiry.index) != 0)
+        return false;
 
-    cnk_counter_add(&p->shard->stats.producers_evicted, idle);
+    cnk_counter_add(&p->shard->housekeeping->stats.producers_evicted, idle);
     return true;
 }
 
@@ -128,9 +137,10 @@ static bool evict(cnk_partition *p) {
 static void look(cnk_partition *p, const cnk_limit_verdict *verdict) {
     if (!cnk_partition_has_replica(p) || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return;
     const cnk_log *log = cnk_replica_log(p->replica);
-    int64_t before = p->expiry.bound;
-    p->expiry.bound = cnk_log_end(log);
-    if (p->expiry.index > cnk_log_commit_index(log)) return; /* the last one is under way */
+    struct cnk_partition_expiry *e = &p->housekeeping->expiry;
+    int64_t before = e->bound;
+    e->bound = cnk_log_end(log);
+    if (e->index > cnk_log_commit_index(log)) return; /* the last one is under way */
     if (evict(p)) return;
 
     int64_t cutoff_ms = cnk_limit_cutoff_ms(verdict->limit, verdict->now_ms);
@@ -145,7 +155,7 @@ static void look(cnk_partition *p, const cnk_limit_verdict *verdict) {
     }
 
     CNK_ASSERT(expired == 0 || (verdict->rule >= 0 && cutoff_ms <= verdict->now_ms - verdict->rule));
-    if (expired == 0 || cnk_replica_propose_expiry(p->replica, cutoff_ms, before, &p->expiry.index) != 0) return;
+    if (expired == 0 || cnk_replica_propose_expiry(p->replica, cutoff_ms, before, &e->index) != 0) return;
 
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(p->shard->image, &p->topic_id);
     cnk_housekeeping_expiry_log_gone(p->shard, CNK_LIMIT_PRODUCERS, cnk_text_of(topic ? topic->name : ""), expired);

@@ -37,6 +37,7 @@
 #include "broker/housekeeping/expiry_log.h"
 #include "broker/housekeeping/grace.h"
 #include "broker/housekeeping/limits.h"
+#include "broker/housekeeping/state.h"
 #include "broker/housekeeping/unfinished.h"
 #include "broker/request/link_events.h"
 #include "broker/shard/features.h"
@@ -120,21 +121,23 @@ static void warn_of_age(cnk_partition *p, const cnk_meta_topic *topic, const cnk
 static void warn_of_bytes(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, const char *blocker);
 
 int cnk_housekeeping_retention_new(cnk_shard *shard) {
-    shard->retention = cnk_calloc(1, sizeof *shard->retention);
-    if (shard->retention == NULL) return CHRONIK_ENOMEM;
-    shard->retention->shard = shard;
-    shard->retention->deadline.fire = on_due;
+    shard->housekeeping->retention = cnk_calloc(1, sizeof *shard->housekeeping->retention);
+    if (shard->housekeeping->retention == NULL) return CHRONIK_ENOMEM;
+    shard->housekeeping->retention->shard = shard;
+    shard->housekeeping->retention->deadline.fire = on_due;
 
-    cnk_workers *workers = &shard->retention->workers;
-    shard->retention->unfinished = (cnk_unfinished){.allowed = trim_finished, .workers = workers};
-    shard->retention->counts[CNK_LIMIT_AGE] = (cnk_unfinished){.allowed = warn_of_age, .workers = workers};
-    shard->retention->counts[CNK_LIMIT_BYTES] = (cnk_unfinished){.allowed = warn_of_bytes, .workers = workers};
-    shard->retention->shortest_ms = INT64_MAX;
+    cnk_workers *workers = &shard->housekeeping->retention->workers;
+    shard->housekeeping->retention->unfinished = (cnk_unfinished){.allowed = trim_finished, .workers = workers};
+    shard->housekeeping->retention->counts[CNK_LIMIT_AGE] =
+        (cnk_unfinished){.allowed = warn_of_age, .workers = workers};
+    shard->housekeeping->retention->counts[CNK_LIMIT_BYTES] =
+        (cnk_unfinished){.allowed = warn_of_bytes, .workers = workers};
+    shard->housekeeping->retention->shortest_ms = INT64_MAX;
     return 0;
 }
 
 void cnk_housekeeping_retention_free(cnk_shard *shard) {
-    cnk_retention *r = shard->retention;
+    cnk_retention *r = shard->housekeeping->retention;
     if (r == NULL) return;
 
     cnk_housekeeping_workers_free(&r->workers);
@@ -142,7 +145,7 @@ void cnk_housekeeping_retention_free(cnk_shard *shard) {
     for (cnk_limit which = CNK_LIMIT_AGE; which <= CNK_LIMIT_BYTES; which++) cnk_map_free(&r->counts[which].calls);
     cnk_housekeeping_exact_trim_free(&r->exact_trim);
     cnk_free(r);
-    shard->retention = NULL;
+    shard->housekeeping->retention = NULL;
 }
 
 static void due_in(cnk_retention *r, uint64_t ns) {
@@ -192,7 +195,7 @@ static void tell_of_kept(cnk_shard *shard) {
 }
 
 void cnk_housekeeping_retention_start(cnk_shard *shard) {
-    cnk_retention *r = shard->retention;
+    cnk_retention *r = shard->housekeeping->retention;
     if (shard->index == 0 && shard->broker->options.retention_new) tell_of_kept(shard);
     round_later(r);
     round_by(r, FIRST_MS);
@@ -200,30 +203,32 @@ void cnk_housekeeping_retention_start(cnk_shard *shard) {
 
 void cnk_housekeeping_retention_added(cnk_shard *shard, const cnk_meta_topic *topic) {
     const cnk_topic_settings *s = &topic->settings;
-    if (shard->retention && s->delete_ && s->retention_ms >= 0) round_by(shard->retention, s->retention_ms);
-    if (shard->retention && s->frees_space) round_by(shard->retention, DISK_LOOK_MS);
+    if (shard->housekeeping->retention && s->delete_ && s->retention_ms >= 0)
+        round_by(shard->housekeeping->retention, s->retention_ms);
+    if (shard->housekeeping->retention && s->frees_space) round_by(shard->housekeeping->retention, DISK_LOOK_MS);
 }
 
 /* A restore makes partitions elect again, and the new leader has to warn before their grace ends. */
 void cnk_housekeeping_retention_led(cnk_partition *p) {
-    p->retention.index = 0;
-    if (p->retention.changed) cnk_housekeeping_retention_soon(p->shard);
+    p->housekeeping->retention.index = 0;
+    if (p->housekeeping->retention.changed) cnk_housekeeping_retention_soon(p->shard);
 }
 
 void cnk_housekeeping_retention_soon(cnk_shard *shard) {
-    if (shard->retention == NULL) return;
-    shard->retention->again = true;
-    due_in(shard->retention, 0);
+    if (shard->housekeeping->retention == NULL) return;
+    shard->housekeeping->retention->again = true;
+    due_in(shard->housekeeping->retention, 0);
 }
 
 void cnk_housekeeping_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic, bool only_warns) {
     for (int32_t i = 0; i < topic->partition_count; i++) {
         cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
         if (p == NULL) continue;
-        p->retention.only_warns = only_warns && (p->retention.only_warns || !p->retention.changed);
-        p->retention.changed = true;
+        p->housekeeping->retention.only_warns =
+            only_warns && (p->housekeeping->retention.only_warns || !p->housekeeping->retention.changed);
+        p->housekeeping->retention.changed = true;
         cnk_housekeeping_retention_unblock(p);
-        p->retention.warned = 0;
+        p->housekeeping->retention.warned = 0;
     }
     cnk_housekeeping_retention_soon(shard);
 }
@@ -232,12 +237,12 @@ static bool must_drop(const cnk_partition *p) { return cnk_request_link_drop_lim
 
 void cnk_housekeeping_retention_check_backlog(cnk_partition *p) {
     if (!must_drop(p)) return;
-    p->retention.changed = true;
+    p->housekeeping->retention.changed = true;
     cnk_housekeeping_retention_soon(p->shard);
 }
 
 void cnk_housekeeping_retention_catch_up(cnk_shard *shard) {
-    cnk_retention *r = shard->retention;
+    cnk_retention *r = shard->housekeeping->retention;
 
     r->catches_up = true;
     r->round_ns = 0;
@@ -245,7 +250,7 @@ void cnk_housekeeping_retention_catch_up(cnk_shard *shard) {
 }
 
 bool cnk_housekeeping_retention_is_behind(const cnk_shard *shard, bool with_retries) {
-    const cnk_retention *r = shard->retention;
+    const cnk_retention *r = shard->housekeeping->retention;
     return r->going || r->again || r->unfinished.calls.count > 0 || (r->retries && with_retries);
 }
 
@@ -253,23 +258,23 @@ void cnk_housekeeping_retention_survey(cnk_shard *first) {
     cnk_broker *broker = first->broker;
     if (broker->stop_begun || cnk_broker_only_looks(broker) || broker->options.tier == NULL) return;
 
-    cnk_retention *r = first->retention;
+    cnk_retention *r = first->housekeeping->retention;
     const uint64_t now_ns = cnk_shard_now_ns(first);
     if (r->exact_trim_ns == 0) r->exact_trim_ns = now_ns + EXACT_TRIM_NS;
     if (now_ns < r->exact_trim_ns && !cnk_tier_space_is_short(broker->options.tier)) return;
 
     r->exact_trim_ns = now_ns + EXACT_TRIM_NS;
     for (size_t i = 0; i < broker->shard_count; i++)
-        cnk_housekeeping_exact_trim_start(&broker->shards[i].retention->exact_trim, &broker->shards[i]);
+        cnk_housekeeping_exact_trim_start(&broker->shards[i].housekeeping->retention->exact_trim, &broker->shards[i]);
 }
 
-unsigned cnk_housekeeping_retention_waits(const cnk_partition *p) { return p->retention.warned; }
+unsigned cnk_housekeeping_retention_waits(const cnk_partition *p) { return p->housekeeping->retention.warned; }
 
-const char *cnk_housekeeping_retention_blocker(const cnk_partition *p) { return p->retention.blocker; }
+const char *cnk_housekeeping_retention_blocker(const cnk_partition *p) { return p->housekeeping->retention.blocker; }
 
 void cnk_housekeeping_retention_unblock(cnk_partition *p) {
-    cnk_free(p->retention.blocker);
-    p->retention.blocker = NULL;
+    cnk_free(p->housekeeping->retention.blocker);
+    p->housekeeping->retention.blocker = NULL;
 }
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------- */
@@ -373,7 +378,7 @@ static int64_t space_cutoff_ms(const cnk_retention *r, int64_t now_ms) {
     int64_t oldest_ms = now_ms;
 
     for (size_t i = 0; i < broker->shard_count; i++) {
-        const int64_t ms = atomic_load(&broker->shards[i].retention->last_oldest_ms);
+        const int64_t ms = atomic_load(&broker->shards[i].housekeeping->retention->last_oldest_ms);
         if (ms > 0 && ms < oldest_ms) oldest_ms = ms;
     }
 
@@ -394,7 +399,7 @@ static bool examine(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *to
                     cnk_limit first) {
     for (cnk_limit which = first; which <= CNK_LIMIT_BYTES; which++) {
         const cnk_limit_verdict *v = &plan->of[which];
-        if (v->cause == CNK_HOLD_NONE || (p->retention.warned & 1u << which)) continue;
+        if (v->cause == CNK_HOLD_NONE || (p->housekeeping->retention.warned & 1u << which)) continue;
 
         r->purpose = SEARCH_COUNT;
         r->counted = which;
@@ -403,12 +408,12 @@ static bool examine(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *to
     }
 
     /* A start's own holds only warn: its first round is still to come. */
-    if (p->retention.only_warns && r->changed_only) return false;
+    if (p->housekeeping->retention.only_warns && r->changed_only) return false;
 
-    p->retention.only_warns = false;
+    p->housekeeping->retention.only_warns = false;
     r->purpose = SEARCH_EXPIRE;
     cnk_log_keep keep = allowed_keep(r, plan);
-    if (p->retention.blocker && !cnk_meta_retention_group(topic) &&
+    if (p->housekeeping->retention.blocker && !cnk_meta_retention_group(topic) &&
         cnk_log_bytes(cnk_replica_log(p->replica)) > keep.bytes)
         keep.since_ms = 0;
     return search(r, p, topic, keep);
@@ -432,12 +437,12 @@ static void note_unbounded(cnk_retention *r, const cnk_partition *p, const cnk_m
 
 /* Returns whether the wait is over for a limit that has warned. */
 static bool has_wait_ended(cnk_partition *p, const retention_plan *plan) {
-    const uint8_t warned = p->retention.warned;
+    const uint8_t warned = p->housekeeping->retention.warned;
     for (cnk_limit which = CNK_LIMIT_AGE; which <= CNK_LIMIT_BYTES; which++)
-        if (plan->of[which].cause == CNK_HOLD_NONE) p->retention.warned &= (uint8_t) ~(1u << which);
+        if (plan->of[which].cause == CNK_HOLD_NONE) p->housekeeping->retention.warned &= (uint8_t) ~(1u << which);
 
-    if (warned != p->retention.warned) p->retention.only_warns = false;
-    return warned != p->retention.warned;
+    if (warned != p->housekeeping->retention.warned) p->housekeeping->retention.only_warns = false;
+    return warned != p->housekeeping->retention.warned;
 }
 
 /* A producer may have created the topic, which then lacks the option. Retention's round is the one that visits all logs. */
@@ -454,24 +459,24 @@ static void note_unscheduled(const cnk_partition *p, const cnk_meta_topic *topic
 /* True: a job searches. */
 static bool look(cnk_retention *r, cnk_partition *p) {
     if (!cnk_partition_has_replica(p) || !cnk_replica_may_trim(p->replica)) return false;
-    if (r->changed_only && !p->retention.changed && !p->retention.warned) return false;
+    if (r->changed_only && !p->housekeeping->retention.changed && !p->housekeeping->retention.warned) return false;
     const cnk_meta_topic *topic = topic_of(p);
     if (topic == NULL) return false;
     note_unscheduled(p, topic);
     note_unbounded(r, p, topic);
 
     const retention_plan plan = plan_of(r, p, topic);
-    const bool changed = has_wait_ended(p, &plan) || p->retention.changed;
-    r->watches |= p->retention.warned != 0;
-    p->retention.changed = false;
-    if (changed) p->retention.due_ms = 0;
+    const bool changed = has_wait_ended(p, &plan) || p->housekeeping->retention.changed;
+    r->watches |= p->housekeeping->retention.warned != 0;
+    p->housekeeping->retention.changed = false;
+    if (changed) p->housekeeping->retention.due_ms = 0;
     if (r->changed_only && !changed) return false;
 
     const cnk_log *log = cnk_replica_log(p->replica);
     note_pace(r, &topic->settings);
 
     /* While the leader is blocked, the last trim may wait for a larger one. */
-    const bool is_under_way = p->retention.index > cnk_log_commit_index(log);
+    const bool is_under_way = p->housekeeping->retention.index > cnk_log_commit_index(log);
     if (is_under_way && !(changed && cnk_replica_is_blocked(p->replica))) return false;
 
     if (must_drop(p)) {
@@ -483,9 +488,9 @@ static bool look(cnk_retention *r, cnk_partition *p) {
     const int64_t bytes = plan.of[CNK_LIMIT_BYTES].rule;
     const bool is_large = bytes >= 0 && cnk_log_bytes(log) > (uint64_t)bytes;
     const bool has_jobs = cnk_meta_retention_group(topic) || cnk_housekeeping_age_waits_for_workers(r->shard, topic);
-    const bool counts_again =
-        plan.of[CNK_LIMIT_AGE].cause != CNK_HOLD_NONE && has_jobs && !(p->retention.warned & 1u << CNK_LIMIT_AGE);
-    const bool is_due = counts_again || cnk_shard_wall_ms(r->shard) >= p->retention.due_ms;
+    const bool counts_again = plan.of[CNK_LIMIT_AGE].cause != CNK_HOLD_NONE && has_jobs &&
+                              !(p->housekeeping->retention.warned & 1u << CNK_LIMIT_AGE);
+    const bool is_due = counts_again || cnk_shard_wall_ms(r->shard) >= p->housekeeping->retention.due_ms;
     const bool is_old = plan.of[CNK_LIMIT_AGE].rule >= 0 && is_due;
     return (is_large || is_old || plan.frees_space) && examine(r, p, topic, &plan, CNK_LIMIT_AGE);
 }
@@ -547,7 +552,7 @@ static void schedule(cnk_partition *p, const cnk_limit_verdict *age, int64_t old
 
     const int64_t soonest_ms = age->now_ms + (ms / STEPS < STEP_MAX_MS ? ms / STEPS : STEP_MAX_MS);
     const int64_t expiry_ms = oldest_ms >= 0 && oldest_ms < INT64_MAX - ms ? oldest_ms + ms : 0;
-    p->retention.due_ms = soonest_ms > expiry_ms ? soonest_ms : expiry_ms;
+    p->housekeeping->retention.due_ms = soonest_ms > expiry_ms ? soonest_ms : expiry_ms;
 }
 
 /* The topic's own options bound a deletion, whatever the other nodes and the grace period have made of them. */
@@ -572,14 +577,14 @@ static void trim(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic
 
     int rc = CHRONIK_EAGAIN;
     if (cnk_shard_feature_ready(r->shard, CNK_FEATURE_TRIM))
-        rc = cnk_replica_propose_trim(p->replica, k->start, &p->retention.index);
+        rc = cnk_replica_propose_trim(p->replica, k->start, &p->housekeeping->retention.index);
     if (rc != 0) { /* with the next round, or when the feature is in force */
-        p->retention.changed = r->retries = true;
+        p->housekeeping->retention.changed = r->retries = true;
         return;
     }
 
     r->trimmed = true;
-    cnk_counter_add(&r->shard->stats.expired_bytes, k->freed);
+    cnk_counter_add(&r->shard->housekeeping->stats.expired_bytes, k->freed);
     cnk_housekeeping_expiry_log_gone(r->shard, CNK_LIMIT_AGE, cnk_text_of(topic->name), records);
 }
 
@@ -590,13 +595,13 @@ static bool is_still_allowed(const cnk_retention *r, const retention_plan *plan,
 }
 
 static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, const char *blocker) {
-    cnk_retention *r = p->shard->retention;
+    cnk_retention *r = p->shard->housekeeping->retention;
     const retention_plan plan = plan_of(r, p, topic);
 
     cnk_housekeeping_retention_unblock(p);
     if (blocker) {
-        p->retention.blocker = cnk_strdup(blocker);
-        p->retention.due_ms = 0; /* the next round sees the workers' progress */
+        p->housekeeping->retention.blocker = cnk_strdup(blocker);
+        p->housekeeping->retention.due_ms = 0; /* the next round sees the workers' progress */
         cnk_housekeeping_expiry_log_watch(p->shard);
     }
 
@@ -606,20 +611,20 @@ static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const c
 
 /* Announces that a limit will delete the records before k->start, once its wait is over. */
 static void warn(cnk_partition *p, const cnk_meta_topic *topic, cnk_limit which, const cnk_log_keeper *k) {
-    cnk_retention *r = p->shard->retention;
+    cnk_retention *r = p->shard->housekeeping->retention;
     const retention_plan plan = plan_of(r, p, topic);
     const int64_t records = k->start - cnk_log_start(cnk_replica_log(p->replica));
-    if (records <= 0 || (p->retention.warned & 1u << which)) return;
+    if (records <= 0 || (p->housekeeping->retention.warned & 1u << which)) return;
 
     cnk_housekeeping_expiry_log_held(r->shard, which, topic, (uint64_t)records, &plan.of[which]);
-    p->retention.warned |= (uint8_t)(1u << which);
+    p->housekeeping->retention.warned |= (uint8_t)(1u << which);
     r->watches = true;
 }
 
 /* The round may have ended before the coordinator's response. */
 static void warn_of_finished(cnk_partition *p, const cnk_meta_topic *topic, cnk_limit which, const cnk_log_keeper *k) {
     warn(p, topic, which, k);
-    if (p->retention.warned) due_in(p->shard->retention, DISK_LOOK_MS * UINT64_C(1000000));
+    if (p->housekeeping->retention.warned) due_in(p->shard->housekeeping->retention, DISK_LOOK_MS * UINT64_C(1000000));
 }
 
 static void warn_of_age(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k, const char *blocker) {

@@ -5,11 +5,6 @@
 
 #include "broker/shard/shard.h"
 
-typedef struct cnk_retention cnk_retention;
-/* Makes shard->retention, and starts nothing. Returns 0 or ENOMEM. */
-int cnk_housekeeping_retention_new(cnk_shard *shard);
-/* Frees shard->retention, if there is one. */
-void cnk_housekeeping_retention_free(cnk_shard *shard);
 /* Schedules the first round. */
 void cnk_housekeeping_retention_start(cnk_shard *shard);
 /* Notes that a topic's options may have changed, and schedules a round at once. With `only_warns` that deletes nothing. */
@@ -32,7 +27,7 @@ void cnk_housekeeping_retention_survey(cnk_shard *first);
 unsigned cnk_housekeeping_retention_waits(const cnk_partition *p);
 /* Returns the group that kept expired records at the last look, as in unfinished.h, or NULL. */
 const char *cnk_housekeeping_retention_blocker(const cnk_partition *p);
-/* Forgets that group. Call it also before you free the partition. */
+/* Forgets that group. */
 void cnk_housekeeping_retention_unblock(cnk_partition *p);
 
 #endif

@@ -6,6 +6,7 @@
  * Owner: the partition's shard; shard 0 for the survey. */
 #include "broker/housekeeping/txn_watchdog.h"
 
+#include "broker/housekeeping/state.h"
 #include "broker/shard/problems.h"
 
 #define PATIENCE_MS 10000
@@ -14,11 +15,11 @@ void cnk_housekeeping_watchdog_moved(cnk_partition *p) {
     const cnk_log *log = cnk_replica_log(p->replica);
     const int64_t stable = cnk_log_last_stable(log);
     if (stable == cnk_log_high_watermark(log)) {
-        if (p->held.first < 0) return;
-        p->held.first = -1;
+        if (p->housekeeping->held.first < 0) return;
+        p->housekeeping->held.first = -1;
         atomic_store_explicit(&p->leader->held_since_ms, -1, memory_order_relaxed);
-    } else if (stable != p->held.first) {
-        p->held.first = stable;
+    } else if (stable != p->housekeeping->held.first) {
+        p->housekeeping->held.first = stable;
         atomic_store_explicit(&p->leader->held_since_ms, cnk_shard_wall_ms(p->shard), memory_order_relaxed);
     }
 }

@@ -15,6 +15,7 @@
 #include "broker/request/markers.h"
 #include "broker/request/op_fetch.h"
 #include "broker/request/share_state.h"
+#include "broker/request/state.h"
 #include "broker/shard/read_index.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
@@ -26,7 +27,7 @@ struct cnk_coordinator {
     cnk_shard *shard;
     cnk_partition *p; /* NULL: gone, while its log was read */
     cnk_coord *coord; /* NULL: not begun */
-    cnk_list node;    /* in shard->coordinators.begun */
+    cnk_list node;    /* in shard->request->coordinators.begun */
     uint8_t *state;   /* from a checkpoint, until it begins; NULL: none */
     size_t state_len;
     /* Snapshots that checkpoints have: when so many were complete, the log from this offset on went with it. */
@@ -82,7 +83,8 @@ bool cnk_request_coordinator_find(cnk_shard *home, const char *topic_name, int32
 
 void cnk_request_coordinator_ask(cnk_coordinator_trip *trip) {
     trip->post.run = run_at_owner;
-    cnk_list_push_back(&trip->home->coordinators.calls, &trip->node); /* bounded: one request for each connection */
+    cnk_list_push_back(&trip->home->request->coordinators.calls,
+                       &trip->node); /* bounded: one request for each connection */
     send(trip->home, cnk_shard_owner(trip->home->broker, trip->stream), &trip->post);
 }
 
@@ -225,7 +227,7 @@ int cnk_request_coordinator_begin(cnk_partition *p) {
     cnk_coord_shard_restored(c->shard->coord_shard, cnk_shard_producer_floor(c->shard->broker));
     int rc = cnk_coord_new(c->shard->coord_shard, c->machine, p->replica, &host, &c->coord);
     if (rc != 0) return rc;
-    cnk_list_push_back(&c->shard->coordinators.begun, &c->node);
+    cnk_list_push_back(&c->shard->request->coordinators.begun, &c->node);
     if (c->state) cnk_coord_restore(c->coord, c->state, c->state_len);
     c->state = NULL;
     return 0;
@@ -268,19 +270,19 @@ int cnk_request_coordinator_marker(cnk_partition *p, const cnk_marker *marker, c
 }
 
 void cnk_request_coordinators_stop(cnk_shard *shard) {
-    CNK_LIST_EACH (node, &shard->coordinators.begun)
+    CNK_LIST_EACH (node, &shard->request->coordinators.begun)
         cnk_coord_resign(CNK_CONTAINER(node, cnk_coordinator, node)->coord);
 }
 
 void cnk_request_coordinators_writable(cnk_shard *shard) {
-    CNK_LIST_EACH (node, &shard->coordinators.begun)
+    CNK_LIST_EACH (node, &shard->request->coordinators.begun)
         cnk_coord_writable(CNK_CONTAINER(node, cnk_coordinator, node)->coord);
 }
 
 void cnk_request_coordinators_topic_removed(cnk_shard *shard, const cnk_meta_topic *topic) {
     cnk_text name = {topic->name, topic->name_len};
     if (shard->stopping || shard->fenced) return;
-    CNK_LIST_EACH (node, &shard->coordinators.begun)
+    CNK_LIST_EACH (node, &shard->request->coordinators.begun)
         cnk_coord_topic_deleted(CNK_CONTAINER(node, cnk_coordinator, node)->coord, name, &topic->id);
 }
 

@@ -15,6 +15,7 @@
 #include "broker/request/forward_partitions.h"
 #include "broker/request/link_events.h"
 #include "broker/request/op_partitions.h"
+#include "broker/request/state.h"
 #include "broker/shard/early_ack.h"
 #include "broker/shard/features.h"
 #include "broker/shard/route.h"
@@ -60,11 +61,11 @@ void cnk_broker_delete_records_cancel(cnk_delete_records *op) { cnk_request_forw
 
 /* Rows of the port are durable in order. */
 void cnk_delete_records_durable(cnk_shard *shard) {
-    if (cnk_list_empty(&shard->delete_records.cutting)) return;
+    if (cnk_list_empty(&shard->request->delete_records.cutting)) return;
     const uint64_t durable = cnk_wal_port_durable(cnk_shard_port(shard));
-    while (!cnk_list_empty(&shard->delete_records.cutting)) {
+    while (!cnk_list_empty(&shard->request->delete_records.cutting)) {
         cnk_delete_records_part *part =
-            CNK_CONTAINER(shard->delete_records.cutting.next, cnk_delete_records_part, node);
+            CNK_CONTAINER(shard->request->delete_records.cutting.next, cnk_delete_records_part, node);
         if (part->rows > durable) return;
         cnk_list_remove(&part->node);
         answer(shard, part, 0);
@@ -72,7 +73,7 @@ void cnk_delete_records_durable(cnk_shard *shard) {
 }
 
 void cnk_delete_records_fail(cnk_shard *shard, int code) {
-    for (cnk_list *node; (node = cnk_list_pop_front(&shard->delete_records.cutting)) != NULL;)
+    for (cnk_list *node; (node = cnk_list_pop_front(&shard->request->delete_records.cutting)) != NULL;)
         answer(shard, CNK_CONTAINER(node, cnk_delete_records_part, node), code);
 }
 
@@ -114,7 +115,7 @@ static int cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part
     int rc;
     if (shard->image->features[CNK_FEATURE_TRIM] > 0 && part->offset > cnk_log_start(log)) {
         rc = cnk_replica_propose_trim(p->replica, part->offset, &part->rows);
-        if (rc == 0) cnk_list_push_back(&p->delete_records.waiting, &part->node);
+        if (rc == 0) cnk_list_push_back(&p->request->delete_records.waiting, &part->node);
     } else {
         rc = cnk_replica_trim(p->replica, part->offset, &part->rows);
         if (rc == 0) finish_cut(shard, p, part);
@@ -129,12 +130,13 @@ static void finish_cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_pa
     if (part->rows <= cnk_wal_port_durable(cnk_shard_port(shard)))
         answer(shard, part, 0);
     else
-        cnk_list_push_back(&shard->delete_records.cutting, &part->node);
+        cnk_list_push_back(&shard->request->delete_records.cutting, &part->node);
 }
 
 void cnk_delete_records_committed(cnk_partition *p, uint64_t commit_index) {
-    while (!cnk_list_empty(&p->delete_records.waiting)) {
-        cnk_delete_records_part *part = CNK_CONTAINER(p->delete_records.waiting.next, cnk_delete_records_part, node);
+    while (!cnk_list_empty(&p->request->delete_records.waiting)) {
+        cnk_delete_records_part *part =
+            CNK_CONTAINER(p->request->delete_records.waiting.next, cnk_delete_records_part, node);
         if (part->rows > commit_index) return; /* here it is the entry's index */
         cnk_list_remove(&part->node);
         const int rc = cnk_replica_trim_again(p->replica); /* else it moves with the next commit */
@@ -147,7 +149,7 @@ void cnk_delete_records_committed(cnk_partition *p, uint64_t commit_index) {
 }
 
 void cnk_delete_records_gone(cnk_partition *p, int code) {
-    for (cnk_list *node; (node = cnk_list_pop_front(&p->delete_records.waiting)) != NULL;)
+    for (cnk_list *node; (node = cnk_list_pop_front(&p->request->delete_records.waiting)) != NULL;)
         answer(p->shard, CNK_CONTAINER(node, cnk_delete_records_part, node), code);
 }
 

@@ -22,6 +22,7 @@
 #include "broker/request/op_fetch.h"
 #include "broker/request/rack_reads.h"
 #include "broker/request/read_cache.h"
+#include "broker/request/state.h"
 #include "broker/shard/route.h"
 
 #include "platform/base/assert.h"
@@ -148,7 +149,7 @@ void cnk_broker_fetch_end(cnk_fetch *op) {
 /* The broker goes before the data that somebody still reads: that stays, with the fetch alone. */
 void cnk_fetch_keep(cnk_shard *shard) {
     cnk_request_forward_fetches_keep(shard);
-    CNK_LIST_EACH (node, &shard->fetch.open) {
+    CNK_LIST_EACH (node, &shard->request->fetch.open) {
         cnk_fetch_state *state = CNK_CONTAINER(node, cnk_fetch_state, node);
         if (!state->done || state->op == NULL) continue;
         share_return(state);
@@ -175,7 +176,7 @@ static void end_kept(cnk_fetch_state *state) {
 /* Every fetch that waits is answered with what there is. */
 void cnk_fetch_stop(cnk_shard *shard) {
     cnk_request_forward_fetches_stop(shard);
-    for (cnk_list *node = shard->fetch.open.next, *next; node != &shard->fetch.open; node = next) {
+    for (cnk_list *node = shard->request->fetch.open.next, *next; node != &shard->request->fetch.open; node = next) {
         cnk_fetch_state *state = CNK_CONTAINER(node, cnk_fetch_state, node);
         next = node->next;
         state->expired = true;
@@ -184,7 +185,7 @@ void cnk_fetch_stop(cnk_shard *shard) {
     /* `done` may start and end others: begin again from the start until none is left. */
     for (bool again = true; again;) {
         again = false;
-        CNK_LIST_EACH (it, &shard->fetch.open) {
+        CNK_LIST_EACH (it, &shard->request->fetch.open) {
             cnk_fetch_state *state = CNK_CONTAINER(it, cnk_fetch_state, node);
             bool waits = state->waiting && state->collecting == 0; /* else it ends when it has collected */
             if (!state->done && (waits || cnk_list_linked(&state->cold_node))) {
@@ -198,16 +199,16 @@ void cnk_fetch_stop(cnk_shard *shard) {
 
 /* The loops are at rest: runs that were given back and whose owners' answers are still on the way. */
 void cnk_fetch_close(cnk_shard *shard) {
-    CNK_LIST_EACH (node, &shard->fetch.open) {
+    CNK_LIST_EACH (node, &shard->request->fetch.open) {
         cnk_fetch_state *state = CNK_CONTAINER(node, cnk_fetch_state, node);
         if (state->op == NULL) state_free(state);
     }
 }
 
-bool cnk_shard_reads_wait(const cnk_shard *shard) { return !cnk_list_empty(&shard->fetch.waiting); }
+bool cnk_shard_reads_wait(const cnk_shard *shard) { return !cnk_list_empty(&shard->request->fetch.waiting); }
 
 void cnk_fetch_flush(cnk_shard *shard) {
-    for (cnk_list *node; (node = cnk_list_pop_front(&shard->fetch.woken)) != NULL;)
+    for (cnk_list *node; (node = cnk_list_pop_front(&shard->request->fetch.woken)) != NULL;)
         cnk_fetch_wake(&CNK_CONTAINER(node, cnk_subfetch, woken_node)->wake_post);
 }
 
@@ -243,7 +244,7 @@ static int state_new(cnk_shard *shard, cnk_fetch *op, cnk_fetch_state **ret_stat
         cnk_list_init(&g->woken_node);
     }
     cnk_list_init(&state->cold_node);
-    cnk_list_push_back(&shard->fetch.open, &state->node);
+    cnk_list_push_back(&shard->request->fetch.open, &state->node);
     *ret_state = state;
     return 0;
 }
@@ -409,7 +410,7 @@ static void advance(cnk_fetch_state *state) {
         return;
     }
     while (must_wait(state)) {
-        if (!state->waiting) cnk_counter_add(&state->home->stats.waiting_fetches, 1);
+        if (!state->waiting) cnk_counter_add(&state->home->request->stats.waiting_fetches, 1);
         state->waiting = true;
         if (!collect_woken(state) || state->collecting > 0) return;
     }
@@ -429,7 +430,7 @@ static inline bool enough(const cnk_fetch_state *state, uint32_t min_bytes) {
 bool cnk_fetch_has_enough(const cnk_fetch *op, uint32_t min_bytes) { return enough(op->state, min_bytes); }
 
 static void finish(cnk_fetch_state *state) {
-    if (state->waiting) cnk_counter_sub(&state->home->stats.waiting_fetches, 1);
+    if (state->waiting) cnk_counter_sub(&state->home->request->stats.waiting_fetches, 1);
     state->waiting = false;
     state->finishing = true;
     if (!state->canceled) {
@@ -501,7 +502,8 @@ static uint64_t conversion_room(const cnk_fetch_state *state) {
 
 static bool has_its_share(const cnk_fetch_state *state) {
     const cnk_shard *shard = state->home;
-    return cnk_share_is_full(&shard->fetch.cold_shares, state->tenant, 0, shard->broker->options.fetch_cold_bytes_max);
+    return cnk_share_is_full(&shard->request->fetch.cold_shares, state->tenant, 0,
+                             shard->broker->options.fetch_cold_bytes_max);
 }
 
 /* What others have read counts too: the answer keeps it in memory. */
@@ -509,11 +511,11 @@ static void share_take(cnk_fetch_state *state) {
     uint64_t bytes = state->reserved;
     for (size_t g = 0; g < state->sub_count && state->tenant; g++)
         for (size_t i = 0; i < state->subs[g].want_count; i++) bytes += state->subs[g].wants[i].read.allotted;
-    state->counted = cnk_share_add(&state->home->fetch.cold_shares, state->tenant, bytes);
+    state->counted = cnk_share_add(&state->home->request->fetch.cold_shares, state->tenant, bytes);
 }
 
 static void share_return(cnk_fetch_state *state) {
-    cnk_share_sub(&state->home->fetch.cold_shares, state->tenant, state->counted);
+    cnk_share_sub(&state->home->request->fetch.cold_shares, state->tenant, state->counted);
     state->counted = 0;
 }
 
@@ -527,8 +529,8 @@ static bool cold_begin(cnk_fetch_state *state) {
         if (shard->broker->options.crowded && state->round == 0)
             shard->broker->options.crowded(shard->broker->options.hook_arg, shard);
         if (!state->expired) {
-            cnk_counter_add(&shard->stats.cold_refused, 1);
-            cnk_list_push_back(&shard->fetch.waiting, &state->cold_node);
+            cnk_counter_add(&shard->request->stats.cold_refused, 1);
+            cnk_list_push_back(&shard->request->fetch.waiting, &state->cold_node);
             return false;
         }
         for (size_t g = 0; g < state->sub_count; g++) /* what is hot goes out, the rest is asked for again */
@@ -694,14 +696,14 @@ void cnk_fetch_converted(cnk_fetch_state *state) {
 
 static void end(cnk_fetch_state *state) {
     state->op->ended_ns = cnk_shard_now_ns(state->home);
-    cnk_latency_add(&state->home->stats.fetch_latency, state->op->ended_ns - state->begun_ns);
+    cnk_latency_add(&state->home->request->stats.fetch_latency, state->op->ended_ns - state->begun_ns);
     state->done = true;
     if (!state->starting) state->op->done(state->op);
 }
 
 static void give_answers(cnk_fetch_state *state) {
     cnk_fetch *op = state->op;
-    cnk_counter_add(&state->home->stats.fetch_parts, op->part_count);
+    cnk_counter_add(&state->home->request->stats.fetch_parts, op->part_count);
     for (size_t i = 0; i < op->part_count; i++) {
         cnk_fetch_part *part = &op->parts[i];
         if (part->sub == NO_SUBFETCH) continue;
@@ -736,11 +738,11 @@ static void give_answers(cnk_fetch_state *state) {
             part->aborted_count = w->aborted_count;
         }
         w->given = part->bytes;
-        if (w->from_follower) cnk_counter_add(&state->home->stats.fetch_follower_bytes, part->bytes);
+        if (w->from_follower) cnk_counter_add(&state->home->request->stats.fetch_follower_bytes, part->bytes);
         op->bytes += part->bytes;
     }
     for (size_t i = 0; op->rack && i < op->part_count; i++) cnk_request_rack_send_back(state->home, &op->parts[i]);
-    cnk_counter_add(&state->home->stats.fetch_bytes, op->bytes);
+    cnk_counter_add(&state->home->request->stats.fetch_bytes, op->bytes);
 }
 
 static void release(cnk_fetch_state *state) {
@@ -762,7 +764,7 @@ static void release(cnk_fetch_state *state) {
 
 /* NULL: none waits, but for tenants that hold their share. */
 static cnk_fetch_state *next_waiting(const cnk_shard *shard) {
-    CNK_LIST_EACH (node, &shard->fetch.waiting) {
+    CNK_LIST_EACH (node, &shard->request->fetch.waiting) {
         cnk_fetch_state *state = CNK_CONTAINER(node, cnk_fetch_state, cold_node);
         if (!has_its_share(state)) return state;
     }
@@ -774,7 +776,7 @@ void cnk_fetch_admit(cnk_shard *shard) {
         cnk_list_remove(&next->cold_node);
         if (!cold_begin(next)) { /* at the end of the list again: it was the first */
             cnk_list_remove(&next->cold_node);
-            cnk_list_push_front(&shard->fetch.waiting, &next->cold_node);
+            cnk_list_push_front(&shard->request->fetch.waiting, &next->cold_node);
             return;
         }
         if (next->jobs == 0) complete(next); /* `done` may end it, and come here again */

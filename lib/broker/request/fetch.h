@@ -79,7 +79,7 @@ struct cnk_subfetch {
     cnk_fetch_state *state;
     cnk_shard *owner, *home;
     chronik_post collect_post, wake_post, release_post;
-    cnk_list woken_node; /* in home->fetch.woken, where home is the owner */
+    cnk_list woken_node; /* in home->request->fetch.woken, where home is the owner */
     cnk_fetch_want *wants;
     size_t want_count;
     uint32_t bytes_max;
@@ -112,8 +112,8 @@ struct cnk_subfetch {
 };
 
 struct cnk_fetch_state {
-    cnk_list node;      /* in home->fetch.open */
-    cnk_list cold_node; /* in home->fetch.waiting */
+    cnk_list node;      /* in home->request->fetch.open */
+    cnk_list cold_node; /* in home->request->fetch.waiting */
     cnk_shard *home;    /* NULL: the broker is gone, and what it has lent is all that is left of it here */
     cnk_fetch *op;      /* NULL: given back */
     cnk_subfetch *subs;

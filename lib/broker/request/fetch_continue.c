@@ -15,6 +15,7 @@
 
 #include <string.h>
 
+#include "broker/request/state.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 

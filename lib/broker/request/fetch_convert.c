@@ -15,6 +15,7 @@
  * Owner: the caller's shard; between begin and done, the job. */
 #include "broker/request/fetch.h"
 #include "broker/request/op_fetch.h"
+#include "broker/request/state.h"
 #include "broker/shard/damage.h"
 #include "platform/base/assert.h"
 #include "platform/base/error.h"

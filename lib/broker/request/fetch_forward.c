@@ -18,6 +18,7 @@
 
 #include "broker/request/fetch.h"
 #include "broker/request/fetch_row.h"
+#include "broker/request/state.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 
@@ -30,7 +31,7 @@ enum {
 };
 
 struct cnk_forwarded_fetch {
-    cnk_list node, queue_node; /* in shard->fetch.forwarded */
+    cnk_list node, queue_node; /* in shard->request->fetch.forwarded */
     cnk_shard *shard;          /* NULL: the broker is gone */
     cnk_fetch *op;             /* until DONE */
     enum { LOCAL, QUEUED, ASKING, WATCHING, DONE } stage;
@@ -55,7 +56,7 @@ static void on_queue(cnk_deadline *deadline);
 
 /* Without memory for the deadline, the next change of a reservation sets it. */
 static int check_queue_in(cnk_shard *shard, uint64_t ms) {
-    cnk_deadline *check = &shard->fetch.forwarded.check;
+    cnk_deadline *check = &shard->request->fetch.forwarded.check;
     const uint64_t at_ns = cnk_shard_now_ns(shard) + ms * MS;
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
     if (check->slot != 0 && check->at_ns <= at_ns) return 0;
@@ -65,7 +66,7 @@ static int check_queue_in(cnk_shard *shard, uint64_t ms) {
 }
 
 bool cnk_broker_fetches_lack_memory(const cnk_shard *shard) {
-    return !cnk_list_empty(&shard->fetch.waiting) || !cnk_list_empty(&shard->fetch.forwarded.queue);
+    return !cnk_list_empty(&shard->request->fetch.waiting) || !cnk_list_empty(&shard->request->fetch.forwarded.queue);
 }
 
 /* Sets the fetch's reservation. */
@@ -73,11 +74,11 @@ static void reserve(cnk_forwarded_fetch *f, uint64_t bytes) {
     cnk_shard *shard = f->shard;
     if (bytes < f->reserved && cnk_broker_fetches_lack_memory(shard)) (void)check_queue_in(shard, 0);
     cnk_cold_unreserve(shard, f->reserved);
-    cnk_share_sub(&shard->fetch.cold_shares, f->tenant, f->counted);
-    shard->fetch.forwarded.bytes -= f->reserved;
+    cnk_share_sub(&shard->request->fetch.cold_shares, f->tenant, f->counted);
+    shard->request->fetch.forwarded.bytes -= f->reserved;
     f->reserved = bytes;
-    shard->fetch.forwarded.bytes += bytes;
-    f->counted = cnk_share_add(&shard->fetch.cold_shares, f->tenant, bytes);
+    shard->request->fetch.forwarded.bytes += bytes;
+    f->counted = cnk_share_add(&shard->request->fetch.cold_shares, f->tenant, bytes);
     cnk_cold_reserve(shard, bytes);
 }
 
@@ -89,11 +90,11 @@ static uint32_t bytes_asked(const cnk_fetch *op) {
 static uint64_t budget(const cnk_shard *shard) { return shard->broker->options.fetch_cold_bytes_max / 2; }
 
 static bool has_its_share(const cnk_forwarded_fetch *f) {
-    return cnk_share_is_full(&f->shard->fetch.cold_shares, f->tenant, 0, budget(f->shard));
+    return cnk_share_is_full(&f->shard->request->fetch.cold_shares, f->tenant, 0, budget(f->shard));
 }
 
 static bool has_room(const cnk_forwarded_fetch *f) {
-    const uint64_t held = f->shard->fetch.forwarded.bytes, bytes = bytes_asked(f->op);
+    const uint64_t held = f->shard->request->fetch.forwarded.bytes, bytes = bytes_asked(f->op);
     return !has_its_share(f) && (held == 0 || held + bytes <= budget(f->shard)) && cnk_cold_room(f->shard, bytes);
 }
 
@@ -218,11 +219,11 @@ static void ask(cnk_forwarded_fetch *f, bool room) {
 
 /* Fetches get memory in their order. A tenant that holds its share is passed over. */
 static void on_queue(cnk_deadline *deadline) {
-    cnk_shard *shard = CNK_CONTAINER(deadline, cnk_shard, fetch.forwarded.check);
+    cnk_shard *shard = CNK_CONTAINER(deadline, cnk_request_shard, fetch.forwarded.check)->shard;
     const uint64_t now = cnk_shard_now_ns(shard);
     bool full = false;
     cnk_list due;
-    cnk_list_move(&shard->fetch.forwarded.queue, &due);
+    cnk_list_move(&shard->request->fetch.forwarded.queue, &due);
     cnk_fetch_admit(shard);
     for (cnk_list *node; (node = cnk_list_pop_front(&due)) != NULL;) {
         cnk_forwarded_fetch *f = CNK_CONTAINER(node, cnk_forwarded_fetch, queue_node);
@@ -231,7 +232,7 @@ static void on_queue(cnk_deadline *deadline) {
         if (room || (f->expired && now - f->queued_ns >= QUEUED_MAX_MS * MS))
             ask(f, room);
         else if (check_queue_in(shard, QUEUE_CHECK_MS) == 0)
-            cnk_list_push_back(&shard->fetch.forwarded.queue, node);
+            cnk_list_push_back(&shard->request->fetch.forwarded.queue, node);
         else
             finish(f, CHRONIK_ENOMEM);
     }
@@ -239,14 +240,14 @@ static void on_queue(cnk_deadline *deadline) {
 
 static void forward(cnk_forwarded_fetch *f) {
     cnk_shard *shard = f->shard;
-    if (cnk_list_empty(&shard->fetch.forwarded.queue) && has_room(f)) {
+    if (cnk_list_empty(&shard->request->fetch.forwarded.queue) && has_room(f)) {
         ask(f, true);
         return;
     }
     f->stage = QUEUED;
     f->queued_ns = cnk_shard_now_ns(shard);
-    cnk_list_push_back(&shard->fetch.forwarded.queue, &f->queue_node);
-    cnk_counter_add(&shard->stats.cold_refused, 1);
+    cnk_list_push_back(&shard->request->fetch.forwarded.queue, &f->queue_node);
+    cnk_counter_add(&shard->request->stats.cold_refused, 1);
     const int rc = check_queue_in(shard, 0);
     if (rc != 0) finish(f, rc);
 }
@@ -311,7 +312,7 @@ int cnk_request_forward_fetch(cnk_shard *shard, cnk_fetch *op) {
     f->tenant = op->context->tenant;
     f->watch = (cnk_leader_watch){.context = op->context, .done = on_watch};
     cnk_list_init(&f->queue_node);
-    cnk_list_push_back(&shard->fetch.forwarded.open, &f->node);
+    cnk_list_push_back(&shard->request->fetch.forwarded.open, &f->node);
     *part = (cnk_fetch_part){.route = part->route,
                              .leader_epoch = -1,
                              .offset = part->offset,
@@ -367,13 +368,13 @@ void cnk_request_forward_fetch_end(cnk_fetch *op) {
 }
 
 void cnk_request_forward_fetches_stop(cnk_shard *shard) {
-    cnk_shard_deadline_clear(shard, &shard->fetch.forwarded.check);
-    for (cnk_list *node; (node = cnk_list_pop_front(&shard->fetch.forwarded.queue)) != NULL;)
+    cnk_shard_deadline_clear(shard, &shard->request->fetch.forwarded.check);
+    for (cnk_list *node; (node = cnk_list_pop_front(&shard->request->fetch.forwarded.queue)) != NULL;)
         finish(CNK_CONTAINER(node, cnk_forwarded_fetch, queue_node), CHRONIK_ESHUTDOWN);
 }
 
 void cnk_request_forward_fetches_keep(cnk_shard *shard) {
-    for (cnk_list *node; (node = cnk_list_pop_front(&shard->fetch.forwarded.open)) != NULL;) {
+    for (cnk_list *node; (node = cnk_list_pop_front(&shard->request->fetch.forwarded.open)) != NULL;) {
         cnk_forwarded_fetch *f = CNK_CONTAINER(node, cnk_forwarded_fetch, node);
         reserve(f, 0);
         f->shard = NULL;

@@ -9,6 +9,7 @@
 #include "broker/request/fetch_shape.h"
 #include "broker/request/rack_reads.h"
 #include "broker/request/read_cache.h"
+#include "broker/request/state.h"
 #include "broker/request/watch.h"
 #include "broker/shard/early_ack.h"
 #include "broker/shard/route.h"
@@ -57,7 +58,7 @@ void cnk_fetch_collect(chronik_post *post) {
         g->bytes += (uint64_t)w->hot_bytes + w->cold_bytes;
     }
     if (g->pinned > CNK_FETCH_SMALL_BYTES)
-        g->counted = cnk_share_add(&g->owner->fetch.pinned_shares, g->tenant, g->pinned);
+        g->counted = cnk_share_add(&g->owner->request->fetch.pinned_shares, g->tenant, g->pinned);
     post->run = cnk_fetch_collected;
     cnk_shard_post(g->owner, g->home, post);
 }
@@ -82,7 +83,7 @@ void cnk_fetch_moved(cnk_partition *p) {
         g->woken = true;
         g->wakes_sent++;
         if (g->owner == g->home) {
-            cnk_list_push_back(&g->home->fetch.woken, &g->woken_node);
+            cnk_list_push_back(&g->home->request->fetch.woken, &g->woken_node);
             cnk_shard_flush(g->home);
         } else {
             g->wake_post.run = cnk_fetch_wake;
@@ -93,7 +94,7 @@ void cnk_fetch_moved(cnk_partition *p) {
 }
 
 static void share_return(cnk_subfetch *g) {
-    cnk_share_sub(&g->owner->fetch.pinned_shares, g->tenant, g->counted);
+    cnk_share_sub(&g->owner->request->fetch.pinned_shares, g->tenant, g->counted);
     g->counted = 0;
 }
 
@@ -106,8 +107,7 @@ void cnk_fetch_owner_keep(cnk_subfetch *g) {
 static void clear(cnk_subfetch *g) {
     for (size_t i = 0; i < g->slab_count; i++) cnk_wal_slab_unref(g->slabs[i]);
     if (g->counted) share_return(g);
-    g->owner->fetch.pinned_bytes -= g->pinned;
-    cnk_counter_sub(&g->owner->stats.pinned_bytes, g->pinned);
+    cnk_counter_sub(&g->owner->request->stats.pinned_bytes, g->pinned);
     g->slab_count = g->slice_count = g->piece_count = g->aborted_count = 0;
     g->pinned = g->bytes = 0;
     g->any_error = g->any_redirect = g->any_doubt = g->any_short = false;
@@ -140,7 +140,7 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     if (w->error != 0) return;
     if (g->rack && !g->continues) w->read_replica = cnk_request_rack_choose(p, g->rack, g->listener, w->read.offset);
     if (w->read_replica >= 0) return;
-    if (w->asked_offset < w->read.offset || w->read.offset < p->fetch.gap.end) cnk_fetch_shape_skip_gap(p, w);
+    if (w->asked_offset < w->read.offset || w->read.offset < p->request->gap.end) cnk_fetch_shape_skip_gap(p, w);
     w->read.end = g->read_committed ? w->last_stable : w->high_watermark;
     if (g->continues && w->end < w->read.end) w->read.end = w->end;
     if (g->read_committed || g->lists_keys) w->error = list_aborted(g, w, log);
@@ -215,9 +215,9 @@ static bool is_over(const cnk_subfetch *g, uint32_t more) {
     if (g->pinned + more > CNK_FETCH_SMALL_BYTES) {
         pinned_max -= pinned_max / CNK_FETCH_SMALL_PART;
         held_max -= held_max / CNK_FETCH_SMALL_PART;
-        if (cnk_share_is_full(&g->owner->fetch.pinned_shares, g->tenant, g->pinned, pinned_max)) return true;
+        if (cnk_share_is_full(&g->owner->request->fetch.pinned_shares, g->tenant, g->pinned, pinned_max)) return true;
     }
-    return g->owner->fetch.pinned_bytes + more > pinned_max ||
+    return cnk_counter_get(&g->owner->request->stats.pinned_bytes) + more > pinned_max ||
            cnk_wal_port_held_bytes(cnk_shard_port(g->owner)) >= held_max;
 }
 
@@ -286,7 +286,7 @@ static int gather(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
         bool over = is_over(g, piece.bytes);
         bool hot =
             piece.where == CNK_LOG_HOT && !over && g->slice_count < CNK_FETCH_SLICES_MAX && has_right_length(&piece);
-        if (piece.where == CNK_LOG_HOT && over) cnk_counter_add(&g->owner->stats.pinned_refused, 1);
+        if (piece.where == CNK_LOG_HOT && over) cnk_counter_add(&g->owner->request->stats.pinned_refused, 1);
         if (taken > 0 && hot != (w->hot_bytes > 0))
             return stop_short(g, w, hot || piece.where == CNK_LOG_FILE ? offset : 0); /* a cap is no boundary */
         if (!hot && w->read.piece_count == CNK_FETCH_FILE_PIECES_MAX) return stop_short(g, w, 0);
@@ -319,8 +319,7 @@ static int add_hot(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log_piece *piec
     w->hot_attributes |= piece->data[22];
     w->hot_bytes += piece->bytes;
     g->pinned += piece->bytes;
-    g->owner->fetch.pinned_bytes += piece->bytes;
-    cnk_counter_add(&g->owner->stats.pinned_bytes, piece->bytes);
+    cnk_counter_add(&g->owner->request->stats.pinned_bytes, piece->bytes);
     return 0;
 }
 

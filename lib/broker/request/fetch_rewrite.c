@@ -11,6 +11,7 @@
  * Owner: the caller's shard; between begin and done, the job. The last section runs on the partition's shard. */
 #include "broker/request/fetch_rewrite.h"
 
+#include "broker/request/state.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "storage/log/link.h"

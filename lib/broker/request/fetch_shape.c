@@ -11,6 +11,7 @@
  * Owner: the caller's shard; between begin and done, the job. The last section runs on the partition's shard. */
 #include "broker/request/fetch_shape.h"
 
+#include "broker/request/state.h"
 #include "broker/shard/gap_at_end.h"
 #include "broker/shard/route.h"
 #include "platform/base/assert.h"
@@ -236,7 +237,7 @@ static int add_bytes(cnk_fetch_shaped *to, cnk_slices *from, size_t len) {
 void cnk_fetch_shape_skip_gap(cnk_partition *p, cnk_fetch_want *w) {
     if (w->sub->shape == CNK_SHAPE_STORED || w->from_follower) return;
 
-    cnk_known_gap *gap = &p->fetch.gap;
+    cnk_known_gap *gap = &p->request->gap;
     const int32_t epoch = cnk_shard_route_leader(p).epoch;
     if (gap->leader_epoch != epoch) *gap = (cnk_known_gap){.leader_epoch = epoch};
 

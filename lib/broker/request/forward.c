@@ -13,6 +13,7 @@
 #include "broker/request/forward_events.h"
 #include "broker/request/forward_rights.h"
 #include "broker/request/forward_serve.h"
+#include "broker/request/state.h"
 #include "broker/shard/read_index.h"
 #include "platform/base/assert.h"
 
@@ -21,7 +22,7 @@
 typedef struct cnk_forward_state {
     cnk_forward *call;
     cnk_shard *shard;
-    cnk_list node;             /* in shard->forward.calls, until the call has ended */
+    cnk_list node;             /* in shard->request->forward.calls, until the call has ended */
     cnk_calls_call there;      /* the try, if another node leads */
     cnk_forward_service *here; /* the try, if this node leads */
     cnk_forward_pause pause;
@@ -67,7 +68,7 @@ static void finish(state *s, int error) {
 }
 
 static void give_up(state *s, int error) {
-    cnk_counter_add(&s->shard->stats.forward_failures, 1);
+    cnk_counter_add(&s->shard->request->stats.forward_failures, 1);
     finish(s, error);
 }
 
@@ -120,7 +121,7 @@ static void failed(state *s, int cause) {
         give_up(s, as_halt);
         return;
     }
-    cnk_counter_add(&s->shard->stats.forward_retries, 1);
+    cnk_counter_add(&s->shard->request->stats.forward_retries, 1);
     if (!may_repeat(s, cause)) {
         finish(s, CHRONIK_ELEADERUNAVAILABLE);
         return;
@@ -176,7 +177,7 @@ static int send_there(state *s, const cnk_writer *head) {
                                 .stream = call->route->stream,
                                 .tenant = call->context->tenant,
                                 .done = on_answer_there};
-    if (!s->counted) cnk_counter_add(&s->shard->stats.forward_calls, 1);
+    if (!s->counted) cnk_counter_add(&s->shard->request->stats.forward_calls, 1);
     s->counted = true;
     return cnk_calls_send(s->shard->nodes->cluster, call->route->leader.id, head, &s->there);
 }
@@ -277,7 +278,7 @@ static void attempt(state *s) {
 /* The pause has passed, or another leader is announced. */
 static void on_pause_over(cnk_forward_pause *pause) {
     state *s = CNK_CONTAINER(pause, state, pause);
-    if (s->there.request || s->here) cnk_counter_add(&s->shard->stats.forward_retries, 1);
+    if (s->there.request || s->here) cnk_counter_add(&s->shard->request->stats.forward_retries, 1);
     if (pause->due.at_ns > cnk_shard_now_ns(s->shard)) pause->last_ms = 0; /* a new coordinator loads only briefly */
     abandon(s);
     attempt(s);
@@ -302,7 +303,7 @@ int cnk_request_forward(cnk_shard *shard, cnk_forward *call) {
     call->answered = call->uncertain = false;
     call->ret_payload = (struct iovec){NULL, 0};
     cnk_arena_init(&call->arena, CNK_FORWARD_ARENA_CHUNK, CNK_FORWARD_DECODED_MAX);
-    cnk_list_push_back(&shard->forward.calls, &s->node);
+    cnk_list_push_back(&shard->request->forward.calls, &s->node);
     cnk_shard_hold(shard);
     attempt(s);
     return 0;
@@ -326,7 +327,7 @@ void cnk_request_forward_end(cnk_forward *call) {
 }
 
 void cnk_request_forward_stop(cnk_shard *shard) {
-    while (!cnk_list_empty(&shard->forward.calls))
-        finish(CNK_CONTAINER(shard->forward.calls.next, state, node), CHRONIK_ESHUTDOWN);
+    while (!cnk_list_empty(&shard->request->forward.calls))
+        finish(CNK_CONTAINER(shard->request->forward.calls.next, state, node), CHRONIK_ESHUTDOWN);
     cnk_request_forward_wake(shard);
 }

@@ -6,6 +6,7 @@
  * Owner: the shard's thread. */
 #include "broker/request/forward.h"
 #include "broker/request/forward_events.h"
+#include "broker/request/state.h"
 #include "broker/shard/view.h"
 #include "platform/base/backoff.h"
 
@@ -22,7 +23,7 @@ int cnk_request_forward_await_leader(cnk_shard *shard, cnk_forward_pause *pause,
     pause->shard = shard;
     pause->route = route;
     pause->leader = route->leader;
-    cnk_list_push_back(&shard->forward.pauses, &pause->node);
+    cnk_list_push_back(&shard->request->forward.pauses, &pause->node);
     return 0;
 }
 
@@ -52,11 +53,11 @@ void cnk_request_forward_pause_clear(cnk_forward_pause *pause) {
 }
 
 static void run_wake(chronik_post *post) {
-    cnk_shard *shard = CNK_CONTAINER(post, cnk_shard, forward.wake);
+    cnk_shard *shard = CNK_CONTAINER(post, cnk_request_shard, forward.wake)->shard;
     cnk_list rest;
-    shard->forward.waking = false;
-    cnk_list_move(&shard->forward.pauses, &rest);
-    for (cnk_list *node; (node = cnk_list_turn(&rest, &shard->forward.pauses)) != NULL;) {
+    shard->request->forward.waking = false;
+    cnk_list_move(&shard->request->forward.pauses, &rest);
+    for (cnk_list *node; (node = cnk_list_turn(&rest, &shard->request->forward.pauses)) != NULL;) {
         cnk_forward_pause *pause = CNK_CONTAINER(node, cnk_forward_pause, node);
         if (shard->stopping || has_new_leader(pause)) end(pause);
     }
@@ -64,9 +65,9 @@ static void run_wake(chronik_post *post) {
 }
 
 void cnk_request_forward_wake(cnk_shard *shard) {
-    if (shard->forward.waking || cnk_list_empty(&shard->forward.pauses)) return;
-    shard->forward.waking = true;
-    shard->forward.wake.run = run_wake;
+    if (shard->request->forward.waking || cnk_list_empty(&shard->request->forward.pauses)) return;
+    shard->request->forward.waking = true;
+    shard->request->forward.wake.run = run_wake;
     cnk_shard_hold(shard);
-    shard->loop->ops->defer(shard->loop->self, &shard->forward.wake);
+    shard->loop->ops->defer(shard->loop->self, &shard->request->forward.wake);
 }

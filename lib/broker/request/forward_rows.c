@@ -8,6 +8,7 @@
 #include "broker/request/forward_serve.h"
 #include "broker/request/forward_txns.h"
 #include "broker/request/share_state.h"
+#include "broker/request/state.h"
 #include "broker/request/watch_forward.h"
 
 static const cnk_forward_row *const rows[CNK_FORWARD_KINDS] = {
@@ -36,7 +37,7 @@ static void on_serve(void *arg, cnk_calls_served *call, cnk_calls_message *quest
     if (call->kind == CNK_FORWARD_SCHEDULE) row = shard->broker->hooks->schedule_row;
     cnk_forward_service *service = NULL;
     const int rc = row ? cnk_request_service_new(shard, row, question, &service) : CHRONIK_EUNSUPPORTED;
-    cnk_counter_add(&shard->stats.forward_served, 1);
+    cnk_counter_add(&shard->request->stats.forward_served, 1);
     call->user = service;
     if (rc == 0)
         cnk_request_service_start(service, reply, call);

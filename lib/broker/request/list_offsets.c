@@ -14,6 +14,7 @@
 #include "broker/request/link_events.h"
 #include "broker/request/list_offsets.h"
 #include "broker/request/op_offsets.h"
+#include "broker/request/state.h"
 #include "broker/shard/damage.h"
 #include "broker/shard/early_ack.h"
 #include "broker/shard/route.h"
@@ -133,14 +134,14 @@ static void run_at_owner(chronik_post *post) {
     else if (!raise_doubt(p, part))
         serve(shard, p, part);
     else if (p->confirm.busy && !shard->stopping && !shard->fenced)
-        cnk_list_push_back(&p->confirm.offsets, &part->node);
+        cnk_list_push_back(&p->request->list_offsets, &part->node);
     else /* it is handing over */
         answer(shard, part, CHRONIK_ENOTLEADER);
 }
 
 void cnk_list_offsets_retry(cnk_partition *p) {
     cnk_list due;
-    cnk_list_move(&p->confirm.offsets, &due);
+    cnk_list_move(&p->request->list_offsets, &due);
     while (!cnk_list_empty(&due))
         run_at_owner(&CNK_CONTAINER(cnk_list_pop_front(&due), cnk_list_offsets_part, node)->post);
 }
@@ -174,8 +175,8 @@ static void serve(cnk_shard *shard, cnk_partition *p, cnk_list_offsets_part *par
     case CNK_OFFSET_LATEST_TIERED: serve_stored(p, part, cnk_shard_tiered_stored_end(p), -1); return;
     case CNK_OFFSET_EARLIEST_PENDING_UPLOAD: serve_stored(p, part, cnk_shard_tiered_stored_end(p), 0); return;
     default:
-        if (shard->lookups.running >= CNK_TIMESTAMP_JOBS_MAX)
-            cnk_list_push_back(&shard->lookups.waiting, &part->node);
+        if (shard->request->lookups.running >= CNK_TIMESTAMP_JOBS_MAX)
+            cnk_list_push_back(&shard->request->lookups.waiting, &part->node);
         else
             look_up(shard, p, part);
     }
@@ -242,7 +243,7 @@ static void look_up(cnk_shard *shard, cnk_partition *p, cnk_list_offsets_part *p
                   .offset = -1,
                   .record_timestamp = -1};
     if (l->slab_held) cnk_wal_slab_ref(piece.slab);
-    shard->lookups.running++;
+    shard->request->lookups.running++;
     const chronik_io *io = shard->broker->io;
     const bool far = l->cold && l->cold->is_far && l->cold->is_far(l->cold->self, part->route.stream, cold_start);
     io->jobs_ops->submit(io->jobs, far ? CHRONIK_LANE_REMOTE : CHRONIK_LANE_COMPUTE, &l->job);
@@ -293,7 +294,7 @@ static void job_done(chronik_job *job) {
                           : CHRONIK_ESTORAGE;
     if (l->again >= 0) part->from = l->again;
     cnk_free(l);
-    shard->lookups.running--;
+    shard->request->lookups.running--;
     if (once_more)
         run_at_owner(&part->post);
     else
@@ -302,9 +303,10 @@ static void job_done(chronik_job *job) {
 }
 
 static void next_lookups(cnk_shard *shard) {
-    while (shard->lookups.running < CNK_TIMESTAMP_JOBS_MAX && !cnk_list_empty(&shard->lookups.waiting)) {
+    while (shard->request->lookups.running < CNK_TIMESTAMP_JOBS_MAX &&
+           !cnk_list_empty(&shard->request->lookups.waiting)) {
         cnk_list_offsets_part *part =
-            CNK_CONTAINER(cnk_list_pop_front(&shard->lookups.waiting), cnk_list_offsets_part, node);
+            CNK_CONTAINER(cnk_list_pop_front(&shard->request->lookups.waiting), cnk_list_offsets_part, node);
         run_at_owner(&part->post);
     }
 }
@@ -343,7 +345,7 @@ static int find_cold(lookup *l) {
                                      &base, &l->why);
     if (rc != 0) return rc;
     l->read_offset = base;
-    cnk_rope rope = CNK_ROPE_INIT(l->owner->read_pool);
+    cnk_rope rope = CNK_ROPE_INIT(l->owner->request->read_pool);
     cnk_writer whole;
     cnk_writer_growing(&whole, 0);
     rc = l->cold->read(l->cold->self, l->part->route.stream, base, l->cold_end, 1, true, &rope, NULL, &l->why);

@@ -23,6 +23,7 @@
 #include "broker/request/markers.h"
 #include "broker/request/op_txns.h"
 #include "broker/request/produce.h"
+#include "broker/request/state.h"
 #include "broker/request/txn_verify.h"
 #include "broker/shard/read_index.h"
 #include "broker/shard/rpc_client.h"
@@ -35,7 +36,7 @@
 typedef struct mark {
     cnk_coord_marks *all;
     chronik_post post;
-    cnk_list node; /* in p->markers.waiting, or in shard->markers.later */
+    cnk_list node; /* in p->request->markers.waiting, or in shard->request->markers.later */
     cnk_shard *owner;
     uint64_t stream, index;
     size_t which; /* of the partitions that were asked for */
@@ -224,8 +225,9 @@ static void go_home(mark *m, int code) {
 
 /* By index; nearly always the last. */
 static void wait_for_commit(cnk_partition *p, mark *m) {
-    cnk_list *before = p->markers.waiting.prev;
-    while (before != &p->markers.waiting && CNK_CONTAINER(before, mark, node)->index > m->index) before = before->prev;
+    cnk_list *before = p->request->markers.waiting.prev;
+    while (before != &p->request->markers.waiting && CNK_CONTAINER(before, mark, node)->index > m->index)
+        before = before->prev;
     cnk_list_push_front(before, &m->node);
 }
 
@@ -244,7 +246,7 @@ static void later(mark *m) {
         go_home(m, CHRONIK_ENOTLEADER);
         return;
     }
-    cnk_list_push_back(&m->owner->markers.later, &m->node);
+    cnk_list_push_back(&m->owner->request->markers.later, &m->node);
     cnk_shard_retry_later(m->owner);
 }
 
@@ -291,8 +293,8 @@ static bool send_afar(mark *m) {
 /* Once for each producer in a row, since the coordinator repeats the marker. */
 static void tell_refusal(cnk_partition *p, const cnk_marker *marker) {
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
-    if (topic == NULL || p->markers.refused == (uint64_t)marker->producer_id + 1) return;
-    p->markers.refused = (uint64_t)marker->producer_id + 1;
+    if (topic == NULL || p->request->markers.refused == (uint64_t)marker->producer_id + 1) return;
+    p->request->markers.refused = (uint64_t)marker->producer_id + 1;
     cnk_shard_notice(p->shard, CHRONIK_ETXNSTATE,
                      "partition %d of topic %s refuses a marker of producer %lld in epoch %d, because a later "
                      "transaction is open; if that stays open, see kafka-transactions.sh find-hanging",
@@ -382,9 +384,10 @@ static void run_at_owner(chronik_post *post) { write_marker(CNK_CONTAINER(post, 
 bool cnk_request_markers_retry(cnk_shard *shard) {
     cnk_list due; /* each once, also those that go back */
     cnk_list_init(&due);
-    while (!cnk_list_empty(&shard->markers.later)) cnk_list_push_back(&due, cnk_list_pop_front(&shard->markers.later));
+    while (!cnk_list_empty(&shard->request->markers.later))
+        cnk_list_push_back(&due, cnk_list_pop_front(&shard->request->markers.later));
     while (!cnk_list_empty(&due)) write_marker(CNK_CONTAINER(cnk_list_pop_front(&due), mark, node));
-    return !cnk_list_empty(&shard->markers.later);
+    return !cnk_list_empty(&shard->request->markers.later);
 }
 
 static const cnk_meta_topic *blocker_of(const cnk_shard *shard, cnk_list *marks, uint64_t patience_ns) {
@@ -401,36 +404,37 @@ static const cnk_meta_topic *blocker_of(const cnk_shard *shard, cnk_list *marks,
 }
 
 const cnk_meta_topic *cnk_request_markers_blocker(cnk_shard *shard, uint64_t patience_ns) {
-    const cnk_meta_topic *found = blocker_of(shard, &shard->markers.later, patience_ns);
+    const cnk_meta_topic *found = blocker_of(shard, &shard->request->markers.later, patience_ns);
     for (size_t t = 0; t < shard->image->deleted_count; t++)
         for (int32_t i = 0; !found && i < shard->image->by_deletion[t]->partition_total; i++) {
             cnk_partition *p = cnk_shard_partition(shard, shard->image->by_deletion[t]->partitions[i].stream);
-            if (p) found = blocker_of(shard, &p->markers.waiting, patience_ns);
+            if (p) found = blocker_of(shard, &p->request->markers.waiting, patience_ns);
         }
     return found;
 }
 
 void cnk_request_markers_committed(cnk_partition *p, uint64_t commit_index) {
-    while (!cnk_list_empty(&p->markers.waiting)) {
-        mark *m = CNK_CONTAINER(p->markers.waiting.next, mark, node);
+    while (!cnk_list_empty(&p->request->markers.waiting)) {
+        mark *m = CNK_CONTAINER(p->request->markers.waiting.next, mark, node);
         if (m->index > commit_index) break;
         go_home(m, 0);
     }
 }
 
 void cnk_request_markers_truncated(cnk_partition *p, uint64_t last_index_kept) {
-    while (!cnk_list_empty(&p->markers.waiting)) {
-        mark *m = CNK_CONTAINER(p->markers.waiting.prev, mark, node);
+    while (!cnk_list_empty(&p->request->markers.waiting)) {
+        mark *m = CNK_CONTAINER(p->request->markers.waiting.prev, mark, node);
         if (m->index <= last_index_kept) break;
         later(m);
     }
 }
 
 void cnk_request_markers_gone(cnk_partition *p, int code) {
-    while (!cnk_list_empty(&p->markers.waiting)) go_home(CNK_CONTAINER(p->markers.waiting.next, mark, node), code);
+    while (!cnk_list_empty(&p->request->markers.waiting))
+        go_home(CNK_CONTAINER(p->request->markers.waiting.next, mark, node), code);
 }
 
 void cnk_request_markers_stop(cnk_shard *shard) {
-    while (!cnk_list_empty(&shard->markers.later))
-        go_home(CNK_CONTAINER(shard->markers.later.next, mark, node), CHRONIK_ESHUTDOWN);
+    while (!cnk_list_empty(&shard->request->markers.later))
+        go_home(CNK_CONTAINER(shard->request->markers.later.next, mark, node), CHRONIK_ESHUTDOWN);
 }

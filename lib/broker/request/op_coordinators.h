@@ -32,7 +32,7 @@ struct cnk_coordinator_trip {
     cnk_claimant *claimant; /* in which `first` waits; a cancel ends that wait. NULL: none */
     /* coordinators.c's */
     chronik_post post, cancel_post;
-    cnk_list node; /* in home->coordinators.calls */
+    cnk_list node; /* in home->request->coordinators.calls */
     cnk_shard *home;
     uint64_t stream;
     int32_t partition;

@@ -33,6 +33,7 @@
 #include "broker/request/produce_guard.h"
 #include "broker/request/produce_queue.h"
 #include "broker/request/produce_schedule.h"
+#include "broker/request/state.h"
 #include "broker/request/txn_verify.h"
 #include "broker/shard/early_ack.h"
 #include "broker/shard/features.h"
@@ -118,9 +119,9 @@ static inline void part_reset(cnk_produce_part *part) {
 }
 
 static inline void send_to_owner(cnk_shard *shard, cnk_produce_part *part) {
-    cnk_counter_add(&shard->stats.produce_parts, 1);
-    cnk_counter_add(&shard->stats.produce_bytes, part->len);
-    cnk_counter_add(&shard->stats.produce_records, (uint64_t)part->batch.count);
+    cnk_counter_add(&shard->request->stats.produce_parts, 1);
+    cnk_counter_add(&shard->request->stats.produce_bytes, part->len);
+    cnk_counter_add(&shard->request->stats.produce_records, (uint64_t)part->batch.count);
     part->post.run = run_at_owner;
     cnk_shard_post(shard, part->route.owner, &part->post);
 }
@@ -166,7 +167,7 @@ static INLINED int start(cnk_shard *shard, cnk_produce *op, bool anywhere) {
     if (op->open_parts == 0) {
         cnk_shard_deadline_clear(shard, &op->deadline);
         op->ended_ns = cnk_shard_now_ns(shard);
-        cnk_latency_add(&shard->stats.produce_latency, op->ended_ns - op->begun_ns);
+        cnk_latency_add(&shard->request->stats.produce_latency, op->ended_ns - op->begun_ns);
         return CNK_DONE;
     }
     for (size_t i = 0; !anywhere && i < op->part_count; i++) {
@@ -176,7 +177,7 @@ static INLINED int start(cnk_shard *shard, cnk_produce *op, bool anywhere) {
         op->held_parts += part->held;
     }
     op->data_needed = anywhere || op->held_parts > 0;
-    cnk_list_push_back(&shard->produce.open, &op->node);
+    cnk_list_push_back(&shard->request->produce.open, &op->node);
     return CNK_PENDING;
 }
 
@@ -206,21 +207,21 @@ void cnk_produce_stop(cnk_shard *shard) {
 }
 
 void cnk_produce_flush(cnk_shard *shard) {
-    if (shard->produce.queues) cnk_produce_queues_flush(shard);
-    for (cnk_list *node; (node = cnk_list_pop_front(&shard->produce.taken)) != NULL;) {
+    if (shard->request->produce.queues) cnk_produce_queues_flush(shard);
+    for (cnk_list *node; (node = cnk_list_pop_front(&shard->request->produce.taken)) != NULL;) {
         cnk_produce *op = CNK_CONTAINER(node, cnk_produce, taken_node);
         op->data_needed = false;
         op->taken(op);
     }
-    if (cnk_list_empty(&shard->produce.done)) return;
+    if (cnk_list_empty(&shard->request->produce.done)) return;
     uint64_t now = cnk_shard_now_ns(shard); /* once for all that a sync has made durable */
-    for (cnk_list *node; (node = cnk_list_pop_front(&shard->produce.done)) != NULL;) {
+    for (cnk_list *node; (node = cnk_list_pop_front(&shard->request->produce.done)) != NULL;) {
         cnk_produce *op = CNK_CONTAINER(node, cnk_produce, done_node);
         cnk_list_remove(&op->node);
         cnk_shard_deadline_clear(shard, &op->deadline);
         op->data_needed = false;
         op->ended_ns = now > op->begun_ns ? now : op->begun_ns;
-        cnk_latency_add(&shard->stats.produce_latency, op->ended_ns - op->begun_ns);
+        cnk_latency_add(&shard->request->stats.produce_latency, op->ended_ns - op->begun_ns);
         op->done(op);
     }
 }
@@ -326,10 +327,10 @@ static __attribute__((noinline)) int scan_or_defer(int rc, const cnk_meta_topic 
     if (rc == CHRONIK_EAGAIN && !topic->settings.validates) {
         const size_t share = LOOKED_HERE_MIN + REQUEST_LOOKED_HERE_MAX / part->op->part_count;
         rules->look_bytes_max = share < LOOKED_HERE_MAX ? share : LOOKED_HERE_MAX;
-        if (!shard->produce.codecs) shard->produce.codecs = cnk_codec_contexts_new();
+        if (!shard->request->produce.codecs) shard->request->produce.codecs = cnk_codec_contexts_new();
 
         const cnk_scan_options options = {topic->settings.max_decompressed_bytes,
-                                          shard->broker->options.trusts_compressed, shard->produce.codecs};
+                                          shard->broker->options.trusts_compressed, shard->request->produce.codecs};
         rc = cnk_batch_scan(&part->batch, rules, &options, ret_fault);
         part->unopened = is_undecided(rc);
     }
@@ -407,14 +408,14 @@ static void part_taken(cnk_produce_part *part) {
     if (!part->held) return;
     part->held = false;
     if (--op->held_parts > 0 || op->taken == NULL) return;
-    cnk_list_push_back(&op->shard->produce.taken, &op->taken_node);
+    cnk_list_push_back(&op->shard->request->produce.taken, &op->taken_node);
     cnk_shard_flush(op->shard);
 }
 
 static void part_closed(cnk_produce *op) {
     CNK_ASSERT(op->open_parts > 0);
     if (--op->open_parts > 0 || op->cancels > 0 || op->starting) return;
-    cnk_list_push_back(&op->shard->produce.done, &op->done_node);
+    cnk_list_push_back(&op->shard->request->produce.done, &op->done_node);
     cnk_shard_flush(op->shard);
 }
 
@@ -442,7 +443,7 @@ static void give_up(cnk_produce *op, int code) {
         cnk_shard_post(op->shard, part->route.owner, &part->cancel_post);
     }
     if (--op->cancels == 0 && op->open_parts == 0) {
-        cnk_list_push_back(&op->shard->produce.done, &op->done_node);
+        cnk_list_push_back(&op->shard->request->produce.done, &op->done_node);
         cnk_shard_flush(op->shard);
     }
 }
@@ -456,7 +457,7 @@ static void run_cancel_home(chronik_post *post) {
         if (code != 0) give_up(op, code);
         return;
     }
-    cnk_list_push_back(&op->shard->produce.done, &op->done_node);
+    cnk_list_push_back(&op->shard->request->produce.done, &op->done_node);
     cnk_shard_flush(op->shard);
 }
 
@@ -499,8 +500,8 @@ static bool needs_conversion(const cnk_produce_part *part) {
 
 static void enqueue(cnk_partition *p, cnk_produce_part *part) {
     cnk_shard *shard = p->shard;
-    if (cnk_counter_get(&shard->stats.waiting_parts) >= shard->broker->options.waiting_parts_max) {
-        cnk_counter_add(&shard->stats.parts_refused, 1);
+    if (cnk_counter_get(&shard->request->stats.waiting_parts) >= shard->broker->options.waiting_parts_max) {
+        cnk_counter_add(&shard->request->stats.parts_refused, 1);
         refuse(p, part, CHRONIK_EAGAIN);
         return;
     }
@@ -513,10 +514,10 @@ static void enqueue(cnk_partition *p, cnk_produce_part *part) {
         }
         part->step = STEP_CONVERTING;
     }
-    cnk_counter_add(&shard->stats.waiting_parts, 1);
+    cnk_counter_add(&shard->request->stats.waiting_parts, 1);
     cnk_list_push_back(&p->produce.fifo, &part->node);
     if (!cnk_list_linked(&p->produce.blocked_node))
-        cnk_list_push_back(&shard->produce.blocked, &p->produce.blocked_node);
+        cnk_list_push_back(&shard->request->produce.blocked, &p->produce.blocked_node);
 }
 
 /* ---- transactions ----------------------------------------------------------------------------------------------- */
@@ -541,17 +542,17 @@ static void return_to_fifo(cnk_partition *p, cnk_produce_part *part) {
         before = before->next;
     if (before == fifo && propose(p, part) != CHRONIK_EAGAIN) return;
     part->step = STEP_RETURNED;
-    cnk_counter_add(&p->shard->stats.waiting_parts, 1);
+    cnk_counter_add(&p->shard->request->stats.waiting_parts, 1);
     cnk_list_push_front(before, &part->node);
     if (!cnk_list_linked(&p->produce.blocked_node))
-        cnk_list_push_back(&p->shard->produce.blocked, &p->produce.blocked_node);
+        cnk_list_push_back(&p->shard->request->produce.blocked, &p->produce.blocked_node);
 }
 
 static void on_claimed(cnk_claimant *claimant, int code) {
     cnk_produce_part *part = CNK_CONTAINER(claimant, cnk_produce_part, claimant);
     cnk_shard *shard = part->route.owner;
     cnk_partition *p = cnk_shard_partition(shard, part->route.stream);
-    cnk_counter_sub(&shard->stats.waiting_parts, 1);
+    cnk_counter_sub(&shard->request->stats.waiting_parts, 1);
     part->claimed = code == 0;
     part->step = STEP_NEW;
     if (code < 0)
@@ -567,7 +568,7 @@ static void claim(cnk_partition *p, cnk_produce_part *part) {
                             part->op->version >= ADDS_VERSION};
     part->claimant.run = on_claimed;
     part->step = STEP_CLAIMING;
-    cnk_counter_add(&p->shard->stats.waiting_parts, 1);
+    cnk_counter_add(&p->shard->request->stats.waiting_parts, 1);
     const int rc = cnk_request_verify_begin(p, &what, &part->claimant);
     if (rc != 0) on_claimed(&part->claimant, rc);
 }
@@ -621,10 +622,11 @@ static cnk_log_key key_of(cnk_shard *shard, const cnk_produce *op, bool only_loo
 /* An earlier try that knew of more partitions has asked this one first, and may then have stored the batch elsewhere (N14). */
 static bool is_placed_by_old_metadata(cnk_partition *p, const cnk_produce *op) {
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
-    if (topic && topic->partition_count > p->key_partitions) p->key_partitions = topic->partition_count;
-    if (op->key_partitions > p->key_partitions) p->key_partitions = op->key_partitions;
+    if (topic && topic->partition_count > p->request->key_partitions)
+        p->request->key_partitions = topic->partition_count;
+    if (op->key_partitions > p->request->key_partitions) p->request->key_partitions = op->key_partitions;
 
-    return op->key_partitions > 0 && op->key_partitions < p->key_partitions;
+    return op->key_partitions > 0 && op->key_partitions < p->request->key_partitions;
 }
 
 static int propose_keyed(cnk_partition *p, cnk_produce_part *part, int64_t stamp, cnk_replica_place *ret_place) {
@@ -636,7 +638,7 @@ static int propose_keyed(cnk_partition *p, cnk_produce_part *part, int64_t stamp
 
     if (rc == 0) cnk_log_key_body_set(cnk_replica_log(p->replica), key.hash, part->op->key_body);
     if (rc == CHRONIK_EDUPLICATE) part->duplicate_body = cnk_log_key_body(cnk_replica_log(p->replica), key.hash);
-    if (rc == CHRONIK_EDUPLICATE) cnk_counter_add(&p->shard->stats.key_duplicates, 1);
+    if (rc == CHRONIK_EDUPLICATE) cnk_counter_add(&p->shard->request->stats.key_duplicates, 1);
     const bool may_be_stale = rc == CHRONIK_ENOTFOUND || rc == CHRONIK_ECONFLICT; /* another leader may know better */
     return may_be_stale && cnk_shard_route_raise_doubt(p, &part->doubt) ? CHRONIK_EAGAIN : rc;
 }
@@ -741,7 +743,7 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
             cnk_request_verify_join(p, part->batch.producer_id, part->batch.producer_epoch, &part->claimant)) {
             cnk_list_remove(&part->node);
             part->step = STEP_CLAIMING;
-            cnk_counter_add(&p->shard->stats.waiting_parts, 1);
+            cnk_counter_add(&p->shard->request->stats.waiting_parts, 1);
             return 0;
         }
     }
@@ -901,13 +903,13 @@ void cnk_produce_retry(cnk_partition *p) {
     while (!cnk_list_empty(&p->produce.fifo)) {
         cnk_produce_part *part = CNK_CONTAINER(p->produce.fifo.next, cnk_produce_part, node);
         if (part->step == STEP_CONVERTING || propose(p, part) == CHRONIK_EAGAIN) return;
-        cnk_counter_sub(&p->shard->stats.waiting_parts, 1);
+        cnk_counter_sub(&p->shard->request->stats.waiting_parts, 1);
     }
     cnk_list_remove(&p->produce.blocked_node);
 }
 
 void cnk_produce_writable(cnk_shard *shard) {
-    CNK_LIST_EACH (node, &shard->produce.blocked)
+    CNK_LIST_EACH (node, &shard->request->produce.blocked)
         cnk_produce_retry(CNK_CONTAINER(node, cnk_partition, produce.blocked_node));
 }
 
@@ -919,10 +921,11 @@ void cnk_produce_converted(cnk_shard *owner, cnk_produce_part *part, int error) 
     }
     CNK_ASSERT(part->step == STEP_CONVERTING && p != NULL);
     part->step = STEP_FIFO;
-    if (part->old_set && error == 0) cnk_counter_add(&owner->stats.produce_records, (uint64_t)part->batch.count);
+    if (part->old_set && error == 0)
+        cnk_counter_add(&owner->request->stats.produce_records, (uint64_t)part->batch.count);
     if (error != 0) {
         cnk_list_remove(&part->node);
-        cnk_counter_sub(&owner->stats.waiting_parts, 1);
+        cnk_counter_sub(&owner->request->stats.waiting_parts, 1);
         refuse(p, part, error);
     }
     cnk_produce_retry(p);
@@ -959,7 +962,7 @@ void cnk_produce_abandon(cnk_partition *p) {
 
 /* A part that has just left the fifo. */
 static void give_up_part(cnk_shard *owner, cnk_produce_part *part, int code) {
-    cnk_counter_sub(&owner->stats.waiting_parts, 1);
+    cnk_counter_sub(&owner->request->stats.waiting_parts, 1);
     if (part->step == STEP_CONVERTING && !cnk_convert_cancel(part)) {
         part->step = STEP_ORPHAN;
         part->error = code;
@@ -973,7 +976,7 @@ static void run_cancel(chronik_post *post) {
     cnk_shard *shard = part->route.owner;
     if (part->step == STEP_CLAIMING) {
         cnk_list_remove(&part->claimant.node);
-        cnk_counter_sub(&shard->stats.waiting_parts, 1);
+        cnk_counter_sub(&shard->request->stats.waiting_parts, 1);
         remember_refused(cnk_shard_partition(shard, part->route.stream), part, part->op->stop_code);
         answer(shard, part, part->op->stop_code);
     } else if (part->step == STEP_FIFO || part->step == STEP_CONVERTING || part->step == STEP_RETURNED) {

@@ -2,6 +2,7 @@
  * INVALID_TIMESTAMP would stop them for good. */
 #include "broker/request/produce_age.h"
 
+#include "broker/request/state.h"
 #include "broker/shard/problems.h"
 #include "broker/shard/shard.h"
 #include "platform/codec/codec.h"
@@ -26,11 +27,12 @@ static int64_t majority_ms(cnk_shard *shard) { return shard->broker->hooks->majo
 /* Once a second, since a client that copies old records sends nothing else. */
 static void tell_of_expired(cnk_shard *shard, const cnk_meta_topic *topic, int64_t latest_ms, int64_t now_ms) {
     if (shard->broker->options.retention_check_ms == 0) return;
-    if (shard->told_expired.second == now_ms / 1000 && cnk_uuid_equal(&shard->told_expired.topic_id, &topic->id))
+    if (shard->request->told_expired.second == now_ms / 1000 &&
+        cnk_uuid_equal(&shard->request->told_expired.topic_id, &topic->id))
         return;
 
-    shard->told_expired.second = now_ms / 1000;
-    shard->told_expired.topic_id = topic->id;
+    shard->request->told_expired.second = now_ms / 1000;
+    shard->request->told_expired.topic_id = topic->id;
     if (!cnk_meta_is_expired(&topic->settings, latest_ms, majority_ms(shard))) return;
 
     cnk_shard_problem(shard, CNK_PROBLEM_EXPIRED_ON_ARRIVAL, topic->name,

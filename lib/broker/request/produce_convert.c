@@ -18,6 +18,7 @@
 #include "broker/request/produce_convert.h"
 #include "broker/request/produce_guard.h"
 #include "broker/request/produce_schedule.h"
+#include "broker/request/state.h"
 #include "broker/shard/route.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"

@@ -24,6 +24,7 @@
 #include "broker/request/op_producer_ids.h"
 #include "broker/request/produce.h"
 #include "broker/request/produce_flight.h"
+#include "broker/request/state.h"
 #include "broker/shard/op_peers.h"
 #include "broker/shard/view.h"
 #include "platform/base/assert.h"
@@ -70,7 +71,7 @@ static void advance(queue *q);
 
 static void make_due(queue *q) {
     if (cnk_list_linked(&q->due_node)) return;
-    cnk_list_push_back(&q->shard->produce.queues->due, &q->due_node);
+    cnk_list_push_back(&q->shard->request->produce.queues->due, &q->due_node);
     cnk_shard_flush(q->shard);
 }
 
@@ -137,12 +138,12 @@ static void on_producer_id(cnk_init_producer *op) {
 /* ---- the queues of a shard -------------------------------------------------------------------------------------- */
 
 static queues *queues_of(cnk_shard *shard) {
-    if (shard->produce.queues) return shard->produce.queues;
+    if (shard->request->produce.queues) return shard->request->produce.queues;
     queues *all = cnk_calloc(1, sizeof *all);
     if (all == NULL) return NULL;
     cnk_list_init(&all->due);
     all->producer_id = -1;
-    return shard->produce.queues = all;
+    return shard->request->produce.queues = all;
 }
 
 /* Finds or makes the route's queue. Returns NULL without memory. */
@@ -192,28 +193,28 @@ static void rest(queue *q) {
         cnk_shard_deadline_clear(shard, &q->idle);
         if (cnk_shard_deadline_set(shard, &q->idle, at_ns) == 0) return;
     }
-    cnk_map_remove_bytes(&shard->produce.queues->by_key, q->key, q->key_len);
+    cnk_map_remove_bytes(&shard->request->produce.queues->by_key, q->key, q->key_len);
     queue_free(q);
 }
 
 void cnk_produce_queues_flush(cnk_shard *shard) {
     cnk_list due;
-    cnk_list_move(&shard->produce.queues->due, &due);
+    cnk_list_move(&shard->request->produce.queues->due, &due);
     for (cnk_list *node; (node = cnk_list_pop_front(&due)) != NULL;) advance(CNK_CONTAINER(node, queue, due_node));
 }
 
 void cnk_produce_queues_stop(cnk_shard *shard) {
-    if (shard->produce.queues) wake_all(shard->produce.queues);
+    if (shard->request->produce.queues) wake_all(shard->request->produce.queues);
 }
 
 void cnk_produce_queues_free(cnk_shard *shard) {
-    queues *all = shard->produce.queues;
+    queues *all = shard->request->produce.queues;
     queue *q;
     if (all == NULL) return;
     for (size_t it = 0; (q = cnk_map_next(&all->by_key, &it)) != NULL;) queue_free(q);
     cnk_map_free(&all->by_key);
     cnk_free(all);
-    shard->produce.queues = NULL;
+    shard->request->produce.queues = NULL;
 }
 
 /* ---- parts ------------------------------------------------------------------------------------------------------ */
@@ -375,7 +376,7 @@ static void try_flight(queue *q, cnk_flight *flight) {
 
 /* Returns false if the shard has no producer id yet. */
 static bool begin_epoch(queue *q) {
-    queues *all = q->shard->produce.queues;
+    queues *all = q->shard->request->produce.queues;
     if (all->producer_id < 0 && !all->asking) {
         all->init = (cnk_init_producer){.producer_id = -1, .producer_epoch = -1, .done = on_producer_id};
         const int rc = cnk_broker_init_producer(q->shard, &all->init);

@@ -10,6 +10,7 @@
 #include "broker/coord/txn_request.h"
 #include "broker/request/op_producer_ids.h"
 #include "broker/request/producer_ids.h"
+#include "broker/request/state.h"
 #include "broker/shard/op_peers.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/publish.h"
@@ -42,7 +43,7 @@ int cnk_broker_init_producer(cnk_shard *shard, cnk_init_producer *op) {
         return CNK_DONE;
     }
     if (give(op)) return CNK_DONE;
-    cnk_list_push_back(&shard->producer_ids.waiting, &op->node); /* bounded: one for each connection */
+    cnk_list_push_back(&shard->request->producer_ids.waiting, &op->node); /* bounded: one for each connection */
     ask(shard);
     return CNK_PENDING;
 }
@@ -55,7 +56,7 @@ void cnk_broker_init_producer_cancel(cnk_init_producer *op) {
 }
 
 void cnk_producers_stop(cnk_shard *shard) {
-    for (cnk_list *node; (node = cnk_list_pop_front(&shard->producer_ids.waiting)) != NULL;) {
+    for (cnk_list *node; (node = cnk_list_pop_front(&shard->request->producer_ids.waiting)) != NULL;) {
         cnk_init_producer *op = CNK_CONTAINER(node, cnk_init_producer, node);
         op->error = CHRONIK_ESHUTDOWN;
         op->done(op);
@@ -63,38 +64,41 @@ void cnk_producers_stop(cnk_shard *shard) {
 }
 
 void cnk_producer_ids_discard(cnk_shard *shard) {
-    shard->producer_ids.next = shard->producer_ids.end;
-    shard->producer_ids.spare_end = 0;
+    struct cnk_producer_ids *ids = &shard->request->producer_ids;
+    ids->next = ids->end;
+    ids->spare_end = 0;
 }
 
 void cnk_producer_ids_round(cnk_shard *shard) {
-    const bool runs_low = shard->producer_ids.end - shard->producer_ids.next < CNK_META_PRODUCER_BLOCK / 2;
-    if (runs_low && shard->producer_ids.spare_end == 0 && !shard->fenced && cnk_shard_controller(shard) >= 0)
-        ask(shard);
+    struct cnk_producer_ids *ids = &shard->request->producer_ids;
+    const bool runs_low = ids->end - ids->next < CNK_META_PRODUCER_BLOCK / 2;
+    if (runs_low && ids->spare_end == 0 && !shard->fenced && cnk_shard_controller(shard) >= 0) ask(shard);
 }
 
 static bool give(cnk_init_producer *op) {
     cnk_shard *shard = op->shard;
     const int64_t floor = cnk_meta_producer_floor(shard->image->next_producer_id); /* older blocks are fenced */
-    if (shard->producer_ids.next < floor) shard->producer_ids.next = shard->producer_ids.end;
-    if (shard->producer_ids.spare_end - CNK_META_PRODUCER_BLOCK < floor) shard->producer_ids.spare_end = 0;
-    if (shard->producer_ids.next >= shard->producer_ids.end) {
-        if (shard->producer_ids.spare_end == 0) return false;
-        shard->producer_ids.end = shard->producer_ids.spare_end;
-        shard->producer_ids.next = shard->producer_ids.end - CNK_META_PRODUCER_BLOCK;
-        shard->producer_ids.spare_end = 0;
+    struct cnk_producer_ids *ids = &shard->request->producer_ids;
+    if (ids->next < floor) ids->next = ids->end;
+    if (ids->spare_end - CNK_META_PRODUCER_BLOCK < floor) ids->spare_end = 0;
+    if (ids->next >= ids->end) {
+        if (ids->spare_end == 0) return false;
+        ids->end = ids->spare_end;
+        ids->next = ids->end - CNK_META_PRODUCER_BLOCK;
+        ids->spare_end = 0;
     }
-    op->ret_producer_id = shard->producer_ids.next++;
+    op->ret_producer_id = ids->next++;
     op->ret_producer_epoch = 0;
     return true;
 }
 
 static void ask(cnk_shard *shard) {
     cnk_shard *first = &shard->broker->shards[0];
-    if (shard->producer_ids.asked) return;
-    shard->producer_ids.asked = true;
-    shard->producer_ids.post.run = run_on_first;
-    cnk_shard_post(shard, first, &shard->producer_ids.post);
+    struct cnk_producer_ids *ids = &shard->request->producer_ids;
+    if (ids->asked) return;
+    ids->asked = true;
+    ids->post.run = run_on_first;
+    cnk_shard_post(shard, first, &ids->post);
 }
 
 int cnk_producer_block(cnk_broker *broker, cnk_block_purpose purpose, cnk_wait *wait, int64_t *ret_from,
@@ -167,19 +171,20 @@ static int later(int code) {
 
 static void given(cnk_cluster_call *call, int code, cnk_reader answer) {
     cnk_shard *shard = CNK_CONTAINER(call, remote_block, call)->shard;
-    shard->producer_ids.from = (int64_t)cnk_read_le64(&answer);
+    shard->request->producer_ids.from = (int64_t)cnk_read_le64(&answer);
     cnk_free(CNK_CONTAINER(call, remote_block, call));
-    committed(&shard->producer_ids.wait, later(code ? code : answer.error));
+    committed(&shard->request->producer_ids.wait, later(code ? code : answer.error));
 }
 
 /* On shard 0: the block is taken in the metadata, here or at their leader. */
 static void run_on_first(chronik_post *post) {
-    cnk_shard *shard = CNK_CONTAINER(post, cnk_shard, producer_ids.post);
-    shard->producer_ids.wait.run = committed;
+    cnk_shard *shard = CNK_CONTAINER(post, cnk_request_shard, producer_ids.post)->shard;
+    struct cnk_producer_ids *ids = &shard->request->producer_ids;
+    ids->wait.run = committed;
     if (shard->broker->nodes) {
         remote_block *b = cnk_calloc(1, sizeof *b);
         if (b == NULL) {
-            committed(&shard->producer_ids.wait, CHRONIK_ENOMEM);
+            committed(&ids->wait, CHRONIK_ENOMEM);
             return;
         }
         b->call.done = given;
@@ -187,28 +192,29 @@ static void run_on_first(chronik_post *post) {
         if (cnk_shard_rpc_producer_ids(shard->broker, &b->call)) return;
         cnk_free(b);
     }
-    const int rc = cnk_producer_block(shard->broker, CNK_BLOCK_PLAIN, &shard->producer_ids.wait,
-                                      &shard->producer_ids.from, &(uint32_t){0});
-    if (rc != 0) committed(&shard->producer_ids.wait, later(rc));
+    const int rc = cnk_producer_block(shard->broker, CNK_BLOCK_PLAIN, &ids->wait, &ids->from, &(uint32_t){0});
+    if (rc != 0) committed(&ids->wait, later(rc));
 }
 
 static void committed(cnk_wait *wait, int code) {
-    cnk_shard *shard = CNK_CONTAINER(wait, cnk_shard, producer_ids.wait);
-    shard->producer_ids.code = code;
-    shard->producer_ids.post.run = run_answer;
+    cnk_shard *shard = CNK_CONTAINER(wait, cnk_request_shard, producer_ids.wait)->shard;
+    struct cnk_producer_ids *ids = &shard->request->producer_ids;
+    ids->code = code;
+    ids->post.run = run_answer;
     if (shard->index == 0) /* never inside the asking call */
-        shard->loop->ops->defer(shard->loop->self, &shard->producer_ids.post);
+        shard->loop->ops->defer(shard->loop->self, &ids->post);
     else
-        shard->loop->ops->post(shard->loop->self, &shard->producer_ids.post);
+        shard->loop->ops->post(shard->loop->self, &ids->post);
 }
 
 static void run_answer(chronik_post *post) {
-    cnk_shard *shard = CNK_CONTAINER(post, cnk_shard, producer_ids.post);
-    int code = shard->producer_ids.code;
-    shard->producer_ids.asked = false;
-    if (code == 0) shard->producer_ids.spare_end = shard->producer_ids.from + CNK_META_PRODUCER_BLOCK;
-    while (!cnk_list_empty(&shard->producer_ids.waiting)) {
-        cnk_init_producer *op = CNK_CONTAINER(shard->producer_ids.waiting.next, cnk_init_producer, node);
+    cnk_shard *shard = CNK_CONTAINER(post, cnk_request_shard, producer_ids.post)->shard;
+    struct cnk_producer_ids *ids = &shard->request->producer_ids;
+    int code = ids->code;
+    ids->asked = false;
+    if (code == 0) ids->spare_end = ids->from + CNK_META_PRODUCER_BLOCK;
+    while (!cnk_list_empty(&ids->waiting)) {
+        cnk_init_producer *op = CNK_CONTAINER(ids->waiting.next, cnk_init_producer, node);
         if (code == 0 && !give(op)) {
             ask(shard);
             return;

@@ -5,6 +5,7 @@
  * Owner: the partition's shard. */
 #include "broker/request/rack_reads.h"
 
+#include "broker/request/state.h"
 #include "broker/shard/damage.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/route.h"
@@ -43,12 +44,12 @@ static bool has_listener(const cnk_shard *shard, const cnk_meta_node *node, cnk_
 static uint64_t bit_of(int32_t node) { return UINT64_C(1) << (uint32_t)node % 64; }
 
 static uint64_t named(const cnk_partition *p) {
-    return p->rack_reads.named_term == cnk_replica_term(p->replica) ? p->rack_reads.named : 0;
+    return p->request->rack_reads.named_term == cnk_replica_term(p->replica) ? p->request->rack_reads.named : 0;
 }
 
 static int32_t name(cnk_partition *p, int32_t node) {
-    p->rack_reads.named = named(p) | bit_of(node);
-    p->rack_reads.named_term = cnk_replica_term(p->replica);
+    p->request->rack_reads.named = named(p) | bit_of(node);
+    p->request->rack_reads.named_term = cnk_replica_term(p->replica);
     return node;
 }
 
@@ -98,7 +99,7 @@ int cnk_request_rack_admit(cnk_partition *p, const char *rack, int32_t leader_ep
         return leader_epoch < epoch ? CHRONIK_EFENCEDEPOCH : CHRONIK_EUNKNOWNEPOCH;
     const cnk_log *log = cnk_replica_log(p->replica);
     if (offset < cnk_log_start(log) || offset > cnk_log_end(log)) return CHRONIK_ENOTLEADER;
-    p->rack_reads.serving = true;
+    p->request->rack_reads.serving = true;
     cnk_request_follower_read(p);
     return 0;
 }
@@ -118,15 +119,16 @@ void cnk_request_rack_send_back(const cnk_shard *home, cnk_fetch_part *part) {
 }
 
 bool cnk_request_rack_expire(cnk_partition *p) {
-    if (!p->rack_reads.serving || p->replica == NULL) return false;
-    p->rack_reads.serving = !cnk_replica_leads(p->replica) && cnk_request_follower_has_readers(p);
-    return p->rack_reads.serving && !may_serve(p);
+    if (!p->request->rack_reads.serving || p->replica == NULL) return false;
+    p->request->rack_reads.serving = !cnk_replica_leads(p->replica) && cnk_request_follower_has_readers(p);
+    return p->request->rack_reads.serving && !may_serve(p);
 }
 
-void cnk_request_follower_read(cnk_partition *p) { p->rack_reads.read_ns = cnk_shard_now_ns(p->shard); }
+void cnk_request_follower_read(cnk_partition *p) { p->request->rack_reads.read_ns = cnk_shard_now_ns(p->shard); }
 
 bool cnk_request_follower_has_readers(void *partition) {
     const cnk_partition *p = partition;
     return cnk_partition_is_awaited(p) ||
-           (p->rack_reads.read_ns != 0 && cnk_shard_now_ns(p->shard) - p->rack_reads.read_ns < READ_LATELY_NS);
+           (p->request->rack_reads.read_ns != 0 &&
+            cnk_shard_now_ns(p->shard) - p->request->rack_reads.read_ns < READ_LATELY_NS);
 }

@@ -26,6 +26,7 @@
  * Owner: the connection's shard. An extent's `read` belongs to the job until `done`. */
 #include "broker/request/read_cache.h"
 #include "broker/request/read_stride.h"
+#include "broker/request/state.h"
 #include "broker/shard/damage.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
@@ -45,7 +46,7 @@ typedef struct reader { /* someone will go on here */
 } reader;
 
 typedef struct cnk_cold_stream {
-    cnk_list node; /* in home->cold.streams */
+    cnk_list node; /* in home->request->cold.streams */
     uint64_t id;
     cnk_list extents;
     reader *readers;
@@ -54,10 +55,10 @@ typedef struct cnk_cold_stream {
 
 struct cnk_extent {
     const cnk_cold_client *client; /* of who was the first to want it */
-    cnk_list node;                 /* in home->cold.extents, the least recently used first */
+    cnk_list node;                 /* in home->request->cold.extents, the least recently used first */
     cnk_list of_stream;            /* in stream->extents */
     cnk_list wants;                /* who wait for it */
-    cnk_list turn;                 /* in home->cold.waiting */
+    cnk_list turn;                 /* in home->request->cold.waiting */
     cnk_shard *home;               /* NULL: the broker is gone */
     cnk_cold_stream *stream;       /* NULL: nobody finds it */
     cnk_cold_want *asked_by;       /* while it is read: who began it; NULL: it is read ahead */
@@ -80,27 +81,27 @@ static void expire(cnk_deadline *deadline);
 /* ---- streams and their readers ---------------------------------------------------------------------------------- */
 
 static cnk_cold_stream *stream_get(const cnk_shard *home, uint64_t id) {
-    return cnk_map_get(&home->cold.stream_of, id);
+    return cnk_map_get(&home->request->cold.stream_of, id);
 }
 
 static cnk_cold_stream *stream_make(cnk_shard *home, uint64_t id) {
     cnk_cold_stream *s = stream_get(home, id);
-    if (s || home->cold.stream_of.count >= CNK_COLD_STREAMS_MAX) return s;
+    if (s || home->request->cold.stream_of.count >= CNK_COLD_STREAMS_MAX) return s;
     s = cnk_calloc(1, sizeof *s);
-    if (!s || cnk_map_put(&home->cold.stream_of, id, s) != 0) {
+    if (!s || cnk_map_put(&home->request->cold.stream_of, id, s) != 0) {
         cnk_free(s);
         return NULL;
     }
     s->id = id;
     cnk_list_init(&s->extents);
-    cnk_list_push_back(&home->cold.streams, &s->node);
+    cnk_list_push_back(&home->request->cold.streams, &s->node);
     return s;
 }
 
 static void stream_drop_empty(cnk_shard *home, cnk_cold_stream *s) {
     if (s->reader_count > 0 || !cnk_list_empty(&s->extents)) return;
     cnk_list_remove(&s->node);
-    cnk_map_remove(&home->cold.stream_of, s->id);
+    cnk_map_remove(&home->request->cold.stream_of, s->id);
     cnk_free(s->readers);
     cnk_free(s);
 }
@@ -119,9 +120,9 @@ static bool reader_leave(cnk_cold_stream *s, int64_t offset) {
 }
 
 static void expire_later(cnk_shard *home) {
-    if (home->cold.expire.slot != 0 || home->stopping) return;
-    home->cold.expire.fire = expire; /* without memory: with the next one */
-    (void)cnk_shard_deadline_set(home, &home->cold.expire,
+    if (home->request->cold.expire.slot != 0 || home->stopping) return;
+    home->request->cold.expire.fire = expire; /* without memory: with the next one */
+    (void)cnk_shard_deadline_set(home, &home->request->cold.expire,
                                  cnk_shard_now_ns(home) + CNK_COLD_KEEP_MS * UINT64_C(1000000));
 }
 
@@ -153,12 +154,12 @@ static void reader_stay(cnk_shard *home, uint64_t stream, int64_t offset) {
 
 static void count(cnk_extent *e, uint64_t bytes) {
     cnk_shard *home = e->home;
-    uint64_t *const sums[] = {&home->cold.bytes, e->pins > 0 ? &home->cold.pinned : NULL,
-                              e->ahead ? &home->cold.ahead : NULL};
+    uint64_t *const sums[] = {&home->request->cold.bytes, e->pins > 0 ? &home->request->cold.pinned : NULL,
+                              e->ahead ? &home->request->cold.ahead : NULL};
     for (size_t i = 0; i < sizeof sums / sizeof sums[0]; i++)
         if (sums[i]) *sums[i] = *sums[i] - e->bytes + bytes;
-    cnk_counter_sub(&home->stats.cold_bytes, e->bytes);
-    cnk_counter_add(&home->stats.cold_bytes, bytes);
+    cnk_counter_sub(&home->request->stats.cold_bytes, e->bytes);
+    cnk_counter_add(&home->request->stats.cold_bytes, bytes);
     e->bytes = bytes;
 }
 
@@ -176,7 +177,7 @@ static void drop(cnk_extent *e) {
 }
 
 static void pin(cnk_extent *e) {
-    if (e->pins++ == 0) e->home->cold.pinned += e->bytes;
+    if (e->pins++ == 0) e->home->request->cold.pinned += e->bytes;
 }
 
 static bool is_wanted(const cnk_extent *e) {
@@ -201,40 +202,40 @@ static void unpin(cnk_extent *e) {
         free_kept(e);
         return;
     }
-    e->home->cold.pinned -= e->bytes;
+    e->home->request->cold.pinned -= e->bytes;
     e->at_ns = cnk_shard_now_ns(e->home);
     cnk_list_remove(&e->node);
-    cnk_list_push_back(&e->home->cold.extents, &e->node);
+    cnk_list_push_back(&e->home->request->cold.extents, &e->node);
     expire_later(e->home);
     if (!is_wanted(e)) drop(e);
 }
 
 /* Drops what nobody holds until `bytes` more fit, the least recently used first; what is read ahead only where it may. */
 static void evict(cnk_shard *home, uint64_t bytes, bool also_ahead) {
-    CNK_LIST_EACH (node, &home->cold.extents) {
+    CNK_LIST_EACH (node, &home->request->cold.extents) {
         cnk_extent *e = CNK_CONTAINER(node, cnk_extent, node);
-        if (home->cold.bytes + bytes <= home->broker->options.fetch_cold_bytes_max) return;
+        if (home->request->cold.bytes + bytes <= home->broker->options.fetch_cold_bytes_max) return;
         if (e->pins == 0 && (also_ahead || !e->ahead)) drop(e);
     }
 }
 
 bool cnk_cold_room(cnk_shard *home, uint64_t bytes) {
     uint64_t limit = home->broker->options.fetch_cold_bytes_max;
-    if (bytes > 0 && home->cold.pinned > 0 && home->cold.pinned + bytes > limit) return false;
+    if (bytes > 0 && home->request->cold.pinned > 0 && home->request->cold.pinned + bytes > limit) return false;
     evict(home, bytes, true);
     return true;
 }
 
 void cnk_cold_reserve(cnk_shard *home, uint64_t bytes) {
-    home->cold.bytes += bytes;
-    home->cold.pinned += bytes;
-    cnk_counter_add(&home->stats.cold_bytes, bytes);
+    home->request->cold.bytes += bytes;
+    home->request->cold.pinned += bytes;
+    cnk_counter_add(&home->request->stats.cold_bytes, bytes);
 }
 
 void cnk_cold_unreserve(cnk_shard *home, uint64_t bytes) {
-    home->cold.bytes -= bytes;
-    home->cold.pinned -= bytes;
-    cnk_counter_sub(&home->stats.cold_bytes, bytes);
+    home->request->cold.bytes -= bytes;
+    home->request->cold.pinned -= bytes;
+    cnk_counter_sub(&home->request->stats.cold_bytes, bytes);
 }
 
 static cnk_extent *extent_new(const cnk_cold_want *w, bool ahead) {
@@ -249,8 +250,9 @@ static cnk_extent *extent_new(const cnk_cold_want *w, bool ahead) {
     cnk_list_init(&e->of_stream);
     e->stream = stream_make(home, w->stream);
     if (e->stream) cnk_list_push_back(&e->stream->extents, &e->of_stream);
-    cnk_list_push_back(&home->cold.extents, &e->node);
-    e->read = (cnk_cold_read){.broker = home->broker, .stream = w->stream, .rope = CNK_ROPE_INIT(home->read_pool)};
+    cnk_list_push_back(&home->request->cold.extents, &e->node);
+    e->read =
+        (cnk_cold_read){.broker = home->broker, .stream = w->stream, .rope = CNK_ROPE_INIT(home->request->read_pool)};
     return e;
 }
 
@@ -262,7 +264,7 @@ static bool is_large(const cnk_extent *e) {
 /* Chains the waiting reads of the same stride to this one, if they are enough. */
 static void take_company(cnk_extent *e) {
     size_t seen = 0, skips = e->skips;
-    CNK_LIST_EACH (node, &e->home->cold.waiting) {
+    CNK_LIST_EACH (node, &e->home->request->cold.waiting) {
         const cnk_extent *other = CNK_CONTAINER(node, cnk_extent, turn);
         if (seen++ == TOGETHER_READS_MAX || skips >= TOGETHER_SKIPS_MIN) break;
         if (other->skips > 0 && cnk_stride_is_shared(&e->read, &other->read)) skips += other->skips;
@@ -270,21 +272,21 @@ static void take_company(cnk_extent *e) {
     if (skips < TOGETHER_SKIPS_MIN) return;
 
     cnk_cold_read *last = &e->read;
-    CNK_LIST_EACH (node, &e->home->cold.waiting) {
+    CNK_LIST_EACH (node, &e->home->request->cold.waiting) {
         cnk_extent *other = CNK_CONTAINER(node, cnk_extent, turn);
         if (other->skips == 0 || !cnk_stride_is_shared(&e->read, &other->read)) continue;
 
         cnk_list_remove(&other->turn);
         last->with = &other->read;
         last = last->with;
-        e->home->cold.large++;
+        e->home->request->cold.large++;
     }
 }
 
 /* Among many partitions, a tiny read counts as a skip, so that it shares its page with the others. */
 static uint32_t skips_of(const cnk_extent *e) {
     const uint32_t skips = cnk_stride_skips(&e->read);
-    if (skips > 0 || !e->read.pieces || e->home->cold.stream_of.count < TOGETHER_SKIPS_MIN) return skips;
+    if (skips > 0 || !e->read.pieces || e->home->request->cold.stream_of.count < TOGETHER_SKIPS_MIN) return skips;
 
     size_t bytes;
     (void)cnk_stride_count_fitting(&e->read, &bytes);
@@ -292,22 +294,23 @@ static uint32_t skips_of(const cnk_extent *e) {
 }
 
 static void read_begin(cnk_extent *e) {
-    if (is_large(e)) e->home->cold.large++;
+    if (is_large(e)) e->home->request->cold.large++;
     if (e->skips > 0) take_company(e);
     cnk_cold_read_start(&e->read, e->home->loop, done);
 }
 
 static bool claim_turn(cnk_shard *home, const cnk_extent *e) {
     cnk_wal *wal = home->broker->wal;
-    if (e->skips > 0 && home->cold.large >= SKIPPING_READS_MAX) return false;
-    return home->cold.large == 0 || !cnk_wal_busy(wal) || cnk_wal_pace_try(wal, CNK_WORK_READ, e->read.bytes_max);
+    if (e->skips > 0 && home->request->cold.large >= SKIPPING_READS_MAX) return false;
+    return home->request->cold.large == 0 || !cnk_wal_busy(wal) ||
+           cnk_wal_pace_try(wal, CNK_WORK_READ, e->read.bytes_max);
 }
 
 /* Begins those whose turn it is. */
 static void reads_go_on(cnk_shard *home) {
-    while (!cnk_list_empty(&home->cold.waiting) &&
-           claim_turn(home, CNK_CONTAINER(home->cold.waiting.next, cnk_extent, turn)))
-        read_begin(CNK_CONTAINER(cnk_list_pop_front(&home->cold.waiting), cnk_extent, turn));
+    while (!cnk_list_empty(&home->request->cold.waiting) &&
+           claim_turn(home, CNK_CONTAINER(home->request->cold.waiting.next, cnk_extent, turn)))
+        read_begin(CNK_CONTAINER(cnk_list_pop_front(&home->request->cold.waiting), cnk_extent, turn));
 }
 
 static void extent_read(cnk_extent *e, uint32_t bytes_max) {
@@ -322,7 +325,7 @@ static void extent_read(cnk_extent *e, uint32_t bytes_max) {
         read_begin(e);
         return;
     }
-    cnk_list_push_back(&e->home->cold.waiting, &e->turn);
+    cnk_list_push_back(&e->home->request->cold.waiting, &e->turn);
     reads_go_on(e->home);
 }
 
@@ -378,11 +381,11 @@ static bool give(cnk_extent *e, cnk_cold_want *w) {
     w->is_sparse = e->read.is_sparse;
     w->may_need_rewrite = e->read.may_need_rewrite;
     if (e->ahead) {
-        e->home->cold.ahead -= e->bytes;
+        e->home->request->cold.ahead -= e->bytes;
         e->ahead = false;
     }
-    cnk_counter_add(&e->home->stats.fetch_cold_bytes, len);
-    if (e->asked_by != w) cnk_counter_add(&e->home->stats.fetch_ahead_bytes, len);
+    cnk_counter_add(&e->home->request->stats.fetch_cold_bytes, len);
+    if (e->asked_by != w) cnk_counter_add(&e->home->request->stats.fetch_ahead_bytes, len);
     return true;
 }
 
@@ -466,9 +469,9 @@ static void read_ahead(const cnk_cold_want *w, int64_t offset, uint32_t bytes) {
     bool fits = limit <= *w->ahead_left;
     *w->ahead_left = fits ? *w->ahead_left - limit : 0;
     if (!fits) return;
-    if (home->cold.ahead + limit > o->fetch_ahead_bytes_max || is_there(home, w->stream, offset)) return;
+    if (home->request->cold.ahead + limit > o->fetch_ahead_bytes_max || is_there(home, w->stream, offset)) return;
     evict(home, limit, false);
-    if (home->cold.bytes + limit > o->fetch_cold_bytes_max) return;
+    if (home->request->cold.bytes + limit > o->fetch_cold_bytes_max) return;
     cnk_file_piece *pieces = NULL;
     size_t n = w->pieces ? pieces_from(w, offset, limit, &pieces) : 0;
     cnk_extent *e = w->pieces == NULL || n > 0 ? extent_new(w, true) : NULL;
@@ -535,7 +538,7 @@ static void done(chronik_job *job) {
     const cnk_cold_client *client = e->client;
     e->ready = true;
     e->read.pieces = NULL;
-    if (is_large(e)) home->cold.large--;
+    if (is_large(e)) home->request->cold.large--;
     reads_go_on(home);
     count(e, e->read.rope.len);
     for (cnk_list *node; (node = cnk_list_pop_front(&e->wants)) != NULL;) {
@@ -565,24 +568,25 @@ static int result(const cnk_extent *e) {
 /* ---- time ------------------------------------------------------------------------------------------------------- */
 
 static void expire(cnk_deadline *deadline) {
-    cnk_shard *home = CNK_CONTAINER(deadline, cnk_shard, cold.expire);
+    cnk_shard *home = CNK_CONTAINER(deadline, cnk_request_shard, cold.expire)->shard;
     uint64_t now = cnk_shard_now_ns(home), keep_ns = CNK_COLD_KEEP_MS * UINT64_C(1000000);
-    CNK_LIST_EACH (node, &home->cold.streams) {
+    CNK_LIST_EACH (node, &home->request->cold.streams) {
         cnk_cold_stream *s = CNK_CONTAINER(node, cnk_cold_stream, node);
         for (size_t i = s->reader_count; i-- > 0;)
             if (s->readers[i].at_ns + keep_ns <= now) s->readers[i] = s->readers[--s->reader_count];
         stream_drop_empty(home, s);
     }
-    CNK_LIST_EACH (node, &home->cold.extents) {
+    CNK_LIST_EACH (node, &home->request->cold.extents) {
         cnk_extent *e = CNK_CONTAINER(node, cnk_extent, node);
         if (e->pins == 0 && (e->at_ns + keep_ns <= now || !is_wanted(e))) drop(e);
     }
-    if (!cnk_list_empty(&home->cold.streams) || !cnk_list_empty(&home->cold.extents)) expire_later(home);
+    if (!cnk_list_empty(&home->request->cold.streams) || !cnk_list_empty(&home->request->cold.extents))
+        expire_later(home);
 }
 
 /* What nobody holds goes; the rest with its answers. */
 void cnk_cold_stop(cnk_shard *home) {
-    CNK_LIST_EACH (node, &home->cold.extents) {
+    CNK_LIST_EACH (node, &home->request->cold.extents) {
         cnk_extent *e = CNK_CONTAINER(node, cnk_extent, node);
         if (e->pins == 0) drop(e);
     }
@@ -590,15 +594,15 @@ void cnk_cold_stop(cnk_shard *home) {
 
 /* The loops are at rest: so are the jobs. */
 void cnk_cold_close(cnk_shard *home) {
-    while (!cnk_list_empty(&home->cold.extents)) {
-        cnk_extent *e = CNK_CONTAINER(home->cold.extents.next, cnk_extent, node);
+    while (!cnk_list_empty(&home->request->cold.extents)) {
+        cnk_extent *e = CNK_CONTAINER(home->request->cold.extents.next, cnk_extent, node);
         e->pins = 0;
         drop(e);
     }
-    while (!cnk_list_empty(&home->cold.streams)) {
-        cnk_cold_stream *s = CNK_CONTAINER(home->cold.streams.next, cnk_cold_stream, node);
+    while (!cnk_list_empty(&home->request->cold.streams)) {
+        cnk_cold_stream *s = CNK_CONTAINER(home->request->cold.streams.next, cnk_cold_stream, node);
         s->reader_count = 0;
         stream_drop_empty(home, s);
     }
-    cnk_map_free(&home->cold.stream_of);
+    cnk_map_free(&home->request->cold.stream_of);
 }

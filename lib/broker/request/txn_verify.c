@@ -13,6 +13,7 @@
  *
  * Owner: the partition's shard. */
 #include "broker/request/op_txns.h"
+#include "broker/request/state.h"
 #include "broker/request/txn_verify.h"
 #include "broker/shard/rpc_client.h"
 #include "platform/base/assert.h"
@@ -20,7 +21,7 @@
 #include "replication/cluster/cluster.h"
 
 typedef struct claim {
-    cnk_list node; /* in p->claims.open, while the partition is there */
+    cnk_list node; /* in p->request->claims.open, while the partition is there */
     cnk_shard *shard;
     int64_t producer_id;
     int16_t epoch;
@@ -37,7 +38,7 @@ static void ask(claim *c);
 static void answered(cnk_txn_call *op);
 
 static claim *find(const cnk_partition *p, int64_t producer_id) {
-    CNK_LIST_EACH (node, &p->claims.open) {
+    CNK_LIST_EACH (node, &p->request->claims.open) {
         claim *c = CNK_CONTAINER(node, claim, node);
         if (c->producer_id == producer_id) return c;
     }
@@ -88,7 +89,7 @@ static void answered(cnk_txn_call *op) {
 
 bool cnk_request_verify_join(cnk_partition *p, int64_t producer_id, int16_t epoch, cnk_claimant *claimant) {
     claimant->epoch = epoch;
-    claim *c = cnk_list_empty(&p->claims.open) ? NULL : find(p, producer_id);
+    claim *c = cnk_list_empty(&p->request->claims.open) ? NULL : find(p, producer_id);
     if (c) cnk_list_push_back(&c->claimants, &claimant->node);
     return c != NULL;
 }
@@ -116,7 +117,7 @@ int cnk_request_verify_begin(cnk_partition *p, const cnk_claim *what, cnk_claima
                                     .stream = c->stream,
                                     .partitions = &c->partition,
                                     .partition_count = 1}};
-    cnk_list_push_back(&p->claims.open, &c->node);
+    cnk_list_push_back(&p->request->claims.open, &c->node);
     cnk_list_push_back(&c->claimants, &claimant->node);
     cnk_shard_hold(p->shard);
     ask(c);
@@ -124,13 +125,13 @@ int cnk_request_verify_begin(cnk_partition *p, const cnk_claim *what, cnk_claima
 }
 
 void cnk_request_verify_void(cnk_partition *p, int64_t producer_id) {
-    claim *c = cnk_list_empty(&p->claims.open) ? NULL : find(p, producer_id);
+    claim *c = cnk_list_empty(&p->request->claims.open) ? NULL : find(p, producer_id);
     if (c) c->stale = true;
 }
 
 /* The partition is gone, or leads no more: the answers find nobody. */
 void cnk_request_verify_gone(cnk_partition *p, int code) {
-    for (cnk_list *node; (node = cnk_list_pop_front(&p->claims.open)) != NULL;) {
+    for (cnk_list *node; (node = cnk_list_pop_front(&p->request->claims.open)) != NULL;) {
         claim *c = CNK_CONTAINER(node, claim, node);
         while (!cnk_list_empty(&c->claimants)) {
             cnk_claimant *claimant = CNK_CONTAINER(cnk_list_pop_front(&c->claimants), cnk_claimant, node);

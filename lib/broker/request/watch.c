@@ -13,6 +13,7 @@
  * A watch that fires while it is being disarmed is not reported. Messages keep their order, so this one arrives before
  * the reply to the disarming. Within one shard there are no messages, and disarming takes effect at once. */
 #include "broker/request/op_fetch.h"
+#include "broker/request/state.h"
 #include "broker/request/watch.h"
 #include "broker/shard/route.h"
 #include "platform/base/assert.h"
@@ -113,7 +114,7 @@ static void run_fired(chronik_post *post) {
     if (w->state == CNK_WATCH_DISARMING) return;
     w->state = CNK_WATCH_FIRED;
     cnk_list_push_back(&watcher->fired, &w->node);
-    if (!cnk_list_linked(&watcher->node)) cnk_list_push_back(&watcher->shard->watch.due, &watcher->node);
+    if (!cnk_list_linked(&watcher->node)) cnk_list_push_back(&watcher->shard->request->watch.due, &watcher->node);
     cnk_shard_flush(watcher->shard);
 }
 
@@ -124,7 +125,7 @@ static void run_off(chronik_post *post) {
 }
 
 void cnk_watch_flush(cnk_shard *shard) {
-    for (cnk_list *node; (node = cnk_list_pop_front(&shard->watch.due)) != NULL;) {
+    for (cnk_list *node; (node = cnk_list_pop_front(&shard->request->watch.due)) != NULL;) {
         cnk_watcher *watcher = CNK_CONTAINER(node, cnk_watcher, node);
         watcher->news(watcher);
     }

@@ -303,9 +303,9 @@ static void count_copies(cnk_scheduler *s) {
         const int64_t due_ms = job_at(s, n)->due_ms;
         if (delivery_of(s, s->state.claim.jobs[n].partition)->end < 0) continue;
 
-        cnk_counter_add(&shard->stats.scheduled_copies, 1);
+        cnk_counter_add(&shard->schedule->stats.scheduled_copies, 1);
         if (due_ms > 0 && due_ms <= s->now_ms)
-            cnk_latency_add(&shard->stats.schedule_lateness, (uint64_t)(s->now_ms - due_ms) * 1000000);
+            cnk_latency_add(&shard->schedule->stats.schedule_lateness, (uint64_t)(s->now_ms - due_ms) * 1000000);
     }
 }
 

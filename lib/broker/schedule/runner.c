@@ -61,7 +61,7 @@ void cnk_schedule_target_failed(cnk_scheduler *s, int error, const char *text) {
 
 void cnk_schedule_free(cnk_scheduler *s) {
     cnk_shard *shard = s->task.shard;
-    cnk_counter_sub(&shard->stats.scheduled, s->counted);
+    cnk_counter_sub(&shard->schedule->stats.scheduled, s->counted);
     cnk_schedule_copy_free(s);
     cnk_schedule_state_free(&s->state);
     cnk_schedule_held_free(s);
@@ -291,7 +291,7 @@ static void resume(cnk_scheduler *s) {
     cnk_schedule_held_watch(s);
 
     const uint32_t count = cnk_schedule_waiting(s);
-    cnk_counter_add(&shard->stats.scheduled, (uint64_t)count - s->counted);
+    cnk_counter_add(&shard->schedule->stats.scheduled, (uint64_t)count - s->counted);
     s->counted = count;
 
     const bool pauses = cnk_schedule_loop_ms(s) < s->log_retry.at_ms, is_behind = s->state.applied < s->goal;

@@ -18,6 +18,15 @@ enum {
     CNK_SCHEDULE_CLAIM_JOBS_MAX = 8192
 };
 
+struct cnk_schedule_shard {
+    cnk_list schedulers;
+    bool lacks_one; /* for want of memory */
+    struct {
+        cnk_counter scheduled, scheduled_copies;
+        cnk_latency schedule_lateness;
+    } stats;
+};
+
 typedef struct cnk_schedule_delivery { /* of the open claim to one of its places */
     int64_t searched;                  /* no copy is before this offset */
     int64_t end;                       /* of the stored copies; 0: not known; -1: there are none, for good */

@@ -21,7 +21,7 @@ static void start(cnk_partition *p) {
     cnk_scheduler *s = cnk_calloc(1, sizeof *s);
     if (!s || cnk_service_task_open(&s->task, shard, &s->tasks) != 0) {
         cnk_free(s);
-        shard->schedule.lacks_one = true;
+        shard->schedule->lacks_one = true;
         cnk_shard_retry_later(shard);
         return;
     }
@@ -36,7 +36,7 @@ static void start(cnk_partition *p) {
     cnk_list_init(&s->questions);
 
     p->scheduler = s;
-    cnk_list_push_back(&shard->schedule.schedulers, &s->node);
+    cnk_list_push_back(&shard->schedule->schedulers, &s->node);
     cnk_shard_hold(shard);
     cnk_service_sleep(&s->task, 0, cnk_schedule_turn);
 }
@@ -67,8 +67,22 @@ bool cnk_schedule_has_dead(const cnk_partition *p) {
     return state->dead_end > cnk_log_start(log) || state->applied < cnk_log_high_watermark(log);
 }
 
+int cnk_schedule_open(cnk_shard *shard) {
+    shard->schedule = cnk_calloc(1, sizeof *shard->schedule);
+    if (shard->schedule == NULL) return CHRONIK_ENOMEM;
+
+    cnk_list_init(&shard->schedule->schedulers);
+    return 0;
+}
+
+void cnk_schedule_stats(const cnk_shard *shard, cnk_shard_stats *ret) {
+    ret->scheduled = cnk_counter_get(&shard->schedule->stats.scheduled);
+    ret->scheduled_copies = cnk_counter_get(&shard->schedule->stats.scheduled_copies);
+    cnk_latency_read(&shard->schedule->stats.schedule_lateness, &ret->schedule_lateness);
+}
+
 void cnk_schedule_metadata_changed(cnk_shard *shard) {
-    CNK_LIST_EACH (node, &shard->schedule.schedulers) {
+    CNK_LIST_EACH (node, &shard->schedule->schedulers) {
         cnk_scheduler *s = CNK_CONTAINER(node, cnk_scheduler, node);
         const int64_t soon_ms = cnk_schedule_loop_ms(s) + REFUSED_SOON_MS;
         const bool may_be_refused = s->refused_retry_ms == 0 && s->state.has_claim;
@@ -78,15 +92,15 @@ void cnk_schedule_metadata_changed(cnk_shard *shard) {
 }
 
 void cnk_schedule_retry(cnk_shard *shard) {
-    if (!shard->schedule.lacks_one) return;
+    if (!shard->schedule->lacks_one) return;
 
-    shard->schedule.lacks_one = false;
+    shard->schedule->lacks_one = false;
     cnk_partition *p;
     for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;) cnk_schedule_update(p);
 }
 
 void cnk_schedule_stop(cnk_shard *shard) {
-    CNK_LIST_EACH (node, &shard->schedule.schedulers) {
+    CNK_LIST_EACH (node, &shard->schedule->schedulers) {
         cnk_scheduler *s = CNK_CONTAINER(node, cnk_scheduler, node);
         if (s->p) resign(s);
     }
@@ -94,7 +108,7 @@ void cnk_schedule_stop(cnk_shard *shard) {
 
 /* Only a broker whose loops never ran has any left. They are in their first sleep. */
 void cnk_schedule_close(cnk_shard *shard) {
-    CNK_LIST_EACH (node, &shard->schedule.schedulers) {
+    CNK_LIST_EACH (node, &shard->schedule->schedulers) {
         cnk_scheduler *s = CNK_CONTAINER(node, cnk_scheduler, node);
         if (s->p) s->p->scheduler = NULL;
         s->task.next = NULL;

@@ -15,6 +15,10 @@ int cnk_schedule_admit(cnk_partition *p, const cnk_batch *batch, const char **re
 /* Returns whether this node leads the partition, and its log may have records that no longer wait. */
 bool cnk_schedule_has_dead(const cnk_partition *p);
 
+/* Makes shard->schedule, which cnk_free frees. Returns 0 or ENOMEM. */
+int cnk_schedule_open(cnk_shard *shard);
+/* Fills in the module's figures. Any thread. */
+void cnk_schedule_stats(const cnk_shard *shard, cnk_shard_stats *ret_stats);
 /* Wakes the shard's schedulers, since their targets or their owners' rights may have changed. */
 void cnk_schedule_metadata_changed(cnk_shard *shard);
 /* Starts the schedulers for which memory was short. */

@@ -1,5 +1,5 @@
-/* A shard's services: time, messages, completions, deadlines, turns of conversions, notices, memory, and the holds that
- * a stop waits for. All parts of the broker call them. They call none of these parts.
+/* A shard's services: time, messages, completions, deadlines, notices, and the holds that a stop waits for.
+ * All parts of the broker call them. They call none of these parts.
  *
  * Completions: a finished operation goes on a list and asks for a flush. The flush runs after the current events, or at
  * the end of a WAL completion. So the operations that one sync commits are answered together, and no `done` runs inside
@@ -33,9 +33,7 @@ static inline int heap_reserve(cnk_shard *shard) {
 
 int cnk_shard_services_open(cnk_shard *shard, void (*on_retry)(void *shard)) {
     const chronik_loop *loop = shard->loop;
-    shard->read_pool = cnk_rope_pool_new(shard->broker->options.fetch_cold_bytes_max);
-    if (shard->read_pool == NULL || heap_reserve(shard) != 0 || cnk_shard_pauses_open(shard) != 0)
-        return CHRONIK_ENOMEM;
+    if (heap_reserve(shard) != 0 || cnk_shard_pauses_open(shard) != 0) return CHRONIK_ENOMEM;
     const int rc = loop->ops->timer_new(loop->self, on_timer, shard, &shard->deadlines.timer);
     return rc ? rc : loop->ops->timer_new(loop->self, on_retry, shard, &shard->retry);
 }
@@ -46,7 +44,6 @@ void cnk_shard_services_close(cnk_shard *shard) {
     loop->ops->timer_free(loop->self, shard->retry);
     cnk_run_clock_close(&shard->pauses.clock);
     cnk_free(shard->deadlines.heap);
-    cnk_rope_pool_free(shard->read_pool);
 }
 
 void cnk_shard_hold(cnk_shard *shard) { atomic_fetch_add_explicit(&shard->stop.holds, 1, memory_order_relaxed); }
@@ -121,52 +118,6 @@ void cnk_broker_disconnect(cnk_shard *shard, uint64_t connection) {
     cnk_counter_sub(&shard->stats.connections, 1);
 }
 
-void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret) {
-    *ret = (cnk_shard_stats){.produce_parts = cnk_counter_get(&shard->stats.produce_parts),
-                             .produce_bytes = cnk_counter_get(&shard->stats.produce_bytes),
-                             .produce_records = cnk_counter_get(&shard->stats.produce_records),
-                             .fetch_parts = cnk_counter_get(&shard->stats.fetch_parts),
-                             .fetch_bytes = cnk_counter_get(&shard->stats.fetch_bytes),
-                             .fetch_cold_bytes = cnk_counter_get(&shard->stats.fetch_cold_bytes),
-                             .fetch_ahead_bytes = cnk_counter_get(&shard->stats.fetch_ahead_bytes),
-                             .fetch_follower_bytes = cnk_counter_get(&shard->stats.fetch_follower_bytes),
-                             .early_acks = cnk_counter_get(&shard->stats.early_acks),
-                             .partitions = cnk_counter_get(&shard->stats.partitions),
-                             .connections = cnk_counter_get(&shard->stats.connections),
-                             .producers = cnk_counter_get(&shard->stats.producers),
-                             .waiting_parts = cnk_counter_get(&shard->stats.waiting_parts),
-                             .waiting_fetches = cnk_counter_get(&shard->stats.waiting_fetches),
-                             .pinned_bytes = cnk_counter_get(&shard->stats.pinned_bytes),
-                             .cold_bytes = cnk_counter_get(&shard->stats.cold_bytes),
-                             .producers_evicted = cnk_counter_get(&shard->stats.producers_evicted),
-                             .keys = cnk_counter_get(&shard->stats.keys),
-                             .keys_evicted = cnk_counter_get(&shard->stats.keys_evicted),
-                             .key_duplicates = cnk_counter_get(&shard->stats.key_duplicates),
-                             .expired_bytes = cnk_counter_get(&shard->stats.expired_bytes),
-                             .dirty_permille = cnk_counter_get(&shard->stats.dirty_permille),
-                             .damaged_places = cnk_counter_get(&shard->stats.damaged_places),
-                             .forward_calls = cnk_counter_get(&shard->stats.forward_calls),
-                             .forward_retries = cnk_counter_get(&shard->stats.forward_retries),
-                             .forward_failures = cnk_counter_get(&shard->stats.forward_failures),
-                             .forward_served = cnk_counter_get(&shard->stats.forward_served),
-                             .stored_records = cnk_counter_get(&shard->stats.stored_records)};
-    const cnk_broker_options *o = &shard->broker->options;
-    ret->pinned =
-        (cnk_shard_budget){o->fetch_pinned_bytes_max, ret->pinned_bytes, cnk_counter_get(&shard->stats.pinned_refused)};
-    ret->cold =
-        (cnk_shard_budget){o->fetch_cold_bytes_max, ret->cold_bytes, cnk_counter_get(&shard->stats.cold_refused)};
-    ret->waiting =
-        (cnk_shard_budget){o->waiting_parts_max, ret->waiting_parts, cnk_counter_get(&shard->stats.parts_refused)};
-    for (int i = 0; i < CNK_QUEUE_STATS; i++) ret->queues[i] = cnk_counter_get(&shard->delivery.stats[i]);
-    for (int i = 0; i < CNK_LIMITS; i++) ret->expired[i] = cnk_counter_get(&shard->stats.expired[i]);
-    cnk_coord_stats_get(shard->coord_shard, &ret->groups);
-    ret->scheduled = cnk_counter_get(&shard->stats.scheduled);
-    ret->scheduled_copies = cnk_counter_get(&shard->stats.scheduled_copies);
-    cnk_latency_read(&shard->stats.schedule_lateness, &ret->schedule_lateness);
-    cnk_latency_read(&shard->stats.produce_latency, &ret->produce_latency);
-    cnk_latency_read(&shard->stats.fetch_latency, &ret->fetch_latency);
-}
-
 void cnk_shard_notice(cnk_shard *shard, int code, const char *format, ...) {
     char text[CNK_NOTICE_TEXT];
     va_list args;
@@ -174,71 +125,6 @@ void cnk_shard_notice(cnk_shard *shard, int code, const char *format, ...) {
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
     if (shard->broker->options.notice) shard->broker->options.notice(shard->broker->options.hook_arg, code, text);
-}
-
-/* ---- turns of conversions ---------------------------------------------------------------------------------------- */
-
-static void submit(cnk_shard *shard, cnk_turn *turn) {
-    const chronik_io *io = shard->broker->io;
-    shard->conversions.running++;
-    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_COMPUTE, &turn->job);
-}
-
-void cnk_turn_take(cnk_shard *shard, cnk_turn *turn) {
-    cnk_list_init(&turn->node);
-    if (shard->conversions.running < CNK_CONVERSIONS_MAX)
-        submit(shard, turn);
-    else
-        cnk_list_push_back(&shard->conversions.waiting, &turn->node);
-}
-
-void cnk_turn_end(cnk_shard *shard) {
-    shard->conversions.running--;
-    cnk_shard_memory_freed(shard);
-    cnk_list *next = cnk_list_pop_front(&shard->conversions.waiting);
-    if (next) submit(shard, CNK_CONTAINER(next, cnk_turn, node));
-}
-
-/* ---- memory that is given back ---------------------------------------------------------------------------------- */
-
-static int64_t trim_step(chronik_job *job) {
-    (void)job;
-    cnk_mem_trim();
-    return CHRONIK_JOB_DONE;
-}
-
-static void trim_done(chronik_job *job) {
-    cnk_shard *shard = CNK_CONTAINER(job, cnk_shard, memory.job);
-    shard->memory.trimming = false;
-    cnk_shard_release(shard);
-}
-
-/* One that still reads, or has just done so, will want the memory again. The allocator is left alone while there is any
- * traffic, for it is held up: tens of milliseconds. */
-static void on_memory_idle(cnk_deadline *deadline) {
-    cnk_shard *shard = CNK_CONTAINER(deadline, cnk_shard, memory.trim);
-    const chronik_io *io = shard->broker->io;
-    bool reads = cnk_counter_get(&shard->stats.cold_bytes) > 0 || shard->conversions.running > 0;
-    uint64_t bytes = cnk_counter_get(&shard->stats.produce_bytes) + cnk_counter_get(&shard->stats.fetch_bytes);
-    bool traffic = bytes != shard->memory.traffic;
-    shard->memory.traffic = bytes;
-    if (!reads) cnk_rope_pool_trim(shard->read_pool);
-    if (reads || traffic) {
-        cnk_shard_memory_freed(shard);
-        return;
-    }
-    if (shard->memory.trimming || shard->stopping) return;
-    shard->memory.trimming = true;
-    cnk_shard_hold(shard);
-    shard->memory.job = (chronik_job){.loop = shard->loop, .step = trim_step, .done = trim_done};
-    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_BACKGROUND, &shard->memory.job);
-}
-
-void cnk_shard_memory_freed(cnk_shard *shard) {
-    if (shard->memory.trim.slot != 0 || shard->stopping) return;
-    shard->memory.trim.fire = on_memory_idle;
-    uint64_t at = cnk_shard_now_ns(shard) + CNK_MEMORY_IDLE_MS * UINT64_C(1000000);
-    if (cnk_shard_deadline_set(shard, &shard->memory.trim, at) != 0) cnk_rope_pool_trim(shard->read_pool);
 }
 
 /* ---- deadlines -------------------------------------------------------------------------------------------------- */
