@@ -18,7 +18,6 @@
 #include "broker/controller/repair.h"
 #include "broker/shard/damage.h"
 #include "broker/shard/peers.h"
-#include "broker/shard/problems.h"
 #include "broker/shard/rpc_client.h"
 
 #define REPAIRS_MAX 32u  /* that ask in one round */
@@ -92,19 +91,6 @@ static void ask_tier(cnk_nodes *n) {
         if (p->replica && cnk_tier_stream_damaged(tier, p->stream)) cnk_shard_damage_found(n->broker, p->stream);
 }
 
-/* The start could not recover the replica. Only the confirmed metadata tells whether another can replace it. */
-static void note_offline(cnk_partition *p) {
-    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
-    p->damaged = true;
-    if (topic == NULL || p->life == CNK_LIFE_DROPPING) return;
-
-    const cnk_meta_partition *placed = &topic->partitions[p->number];
-    if (placed->replica_count == 1 && cnk_shard_has(p->shard, placed))
-        cnk_shard_problem(p->shard, CNK_PROBLEM_DATA_DAMAGED, topic->name,
-                          "partition %d of topic %s is offline: its only replica is damaged, so no node can repair it",
-                          (int)p->number, topic->name);
-}
-
 static void on_due(cnk_deadline *deadline) {
     cnk_nodes *n = CNK_CONTAINER(deadline, cnk_nodes, damage.due);
     unsigned asked = 0;
@@ -115,7 +101,7 @@ static void on_due(cnk_deadline *deadline) {
     CNK_LIST_EACH (node, &n->damage.all) {
         cnk_damage *d = CNK_CONTAINER(node, cnk_damage, node);
         cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), d->stream);
-        if (p && d->offline && !p->damaged) note_offline(p);
+        if (p && d->offline && !p->damaged) cnk_shard_damage_confirm_offline(p);
         if (try_finish(n, d, p))
             cnk_shard_damage_free(n, d);
         else if (p == NULL || p->life == CNK_LIFE_DROPPING || !p->damaged)

@@ -137,6 +137,18 @@ void cnk_shard_damage_found(cnk_broker *broker, uint64_t stream) {
     if (cnk_partition_has_replica(p) && has_other_voter(p)) p->damaged = note_replica(p->shard->nodes, stream) != NULL;
 }
 
+void cnk_shard_damage_confirm_offline(cnk_partition *p) {
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
+    p->damaged = true;
+    if (topic == NULL || p->life == CNK_LIFE_DROPPING) return;
+
+    const cnk_meta_partition *placed = &topic->partitions[p->number];
+    if (placed->replica_count == 1 && cnk_shard_has(p->shard, placed))
+        cnk_shard_problem(p->shard, CNK_PROBLEM_DATA_DAMAGED, topic->name,
+                          "partition %d of topic %s is offline: its only replica is damaged, so no node can repair it",
+                          (int)p->number, topic->name);
+}
+
 void cnk_shard_damage_offline(cnk_broker *broker, cnk_wal_stream *stream) {
     const uint64_t id = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
     cnk_damage *d = broker->nodes ? note_replica(cnk_nodes_of(broker, id), id) : NULL;

@@ -32,6 +32,8 @@ void cnk_shard_damage_diverged(cnk_shard *shard, const cnk_replica *replica, cnk
 void cnk_shard_damage_truncated(cnk_shard *shard, const cnk_replica *replica, uint64_t committed, int64_t end_offset);
 /* Notes for a repair a stream that could not be recovered. Call it after cnk_replica_leave. */
 void cnk_shard_damage_offline(cnk_broker *broker, cnk_wal_stream *stream);
+/* Marks the partition of such a stream as damaged. Only the confirmed metadata tells whether another can replace it. */
+void cnk_shard_damage_confirm_offline(cnk_partition *p);
 
 /* Judges a read from this entry on, which has failed with `code`. Returns true, and notes the replica, if the
  * cause is damage. */

@@ -52,7 +52,7 @@ typedef struct cnk_partition {
     bool deleted;           /* the topic can be restored: the replica goes on, and serves no client */
     bool schedules;         /* the topic has schedule.target */
     bool has_commands;      /* of a state machine */
-    bool damaged;           /* in a cluster: its replica is to be replaced */
+    bool damaged;           /* in a cluster: its replica is to be replaced (damage.c) */
     cnk_list moved_node;    /* in shard->moved, if the high watermark has moved since readers were woken */
     struct {                /* on the leader, of the query replica */
         uint64_t committed; /* a round ago; 0: another node led then */
