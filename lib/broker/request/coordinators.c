@@ -14,7 +14,6 @@
 #include "broker/request/coordinators.h"
 #include "broker/request/markers.h"
 #include "broker/request/op_fetch.h"
-#include "broker/request/share_state.h"
 #include "broker/request/state.h"
 #include "broker/shard/read_index.h"
 #include "platform/base/assert.h"

@@ -15,9 +15,6 @@
  * Owner: the caller's shard. */
 #include "broker/request/fetch.h"
 #include "broker/request/forward.h"
-#include "broker/request/fetch_continue.h"
-#include "broker/request/fetch_forward.h"
-#include "broker/request/fetch_rewrite.h"
 #include "broker/request/fetch_shape.h"
 #include "broker/request/op_fetch.h"
 #include "broker/request/rack_reads.h"

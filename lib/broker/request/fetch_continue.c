@@ -11,8 +11,6 @@
  *  - A round that fails adds nothing. The reader's next fetch begins there, and gets the error.
  *
  * Owner: the caller's shard. */
-#include "broker/request/fetch_continue.h"
-
 #include <string.h>
 
 #include "broker/request/state.h"

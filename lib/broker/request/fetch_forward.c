@@ -12,8 +12,6 @@
  * The answer is copied out of its frame, since it may outlive the link and the broker.
  *
  * Owner: the caller's shard. */
-#include "broker/request/fetch_forward.h"
-
 #include <string.h>
 
 #include "broker/request/fetch.h"

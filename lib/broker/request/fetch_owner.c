@@ -5,12 +5,12 @@
  *
  * Owner: the partition's shard. */
 #include "broker/request/fetch.h"
-#include "broker/request/fetch_rewrite.h"
 #include "broker/request/fetch_shape.h"
 #include "broker/request/rack_reads.h"
 #include "broker/request/read_cache.h"
 #include "broker/request/state.h"
 #include "broker/request/watch.h"
+#include "storage/record/rewrite.h"
 #include "broker/shard/early_ack.h"
 #include "broker/shard/route.h"
 #include "platform/base/assert.h"

@@ -9,12 +9,11 @@
  *  - A batch with a wrong CRC, or that cannot be rewritten, is sent as it is. Its reader reports it.
  *
  * Owner: the caller's shard; between begin and done, the job. The last section runs on the partition's shard. */
-#include "broker/request/fetch_rewrite.h"
-
 #include "broker/request/state.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "storage/log/link.h"
+#include "storage/record/rewrite.h"
 
 typedef struct rewritten_part {
     cnk_fetch_want *want;

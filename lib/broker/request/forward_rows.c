@@ -7,7 +7,6 @@
 #include "broker/request/forward_produce.h"
 #include "broker/request/forward_serve.h"
 #include "broker/request/forward_txns.h"
-#include "broker/request/share_state.h"
 #include "broker/request/state.h"
 #include "broker/request/watch_forward.h"
 

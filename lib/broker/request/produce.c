@@ -28,8 +28,6 @@
 #include "broker/request/link_events.h"
 #include "broker/request/op_produce.h"
 #include "broker/request/produce.h"
-#include "broker/request/produce_age.h"
-#include "broker/request/produce_convert.h"
 #include "broker/request/produce_guard.h"
 #include "broker/request/produce_queue.h"
 #include "broker/request/produce_schedule.h"

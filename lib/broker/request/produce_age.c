@@ -1,7 +1,6 @@
-/* See produce_age.h. Kafka's clients cannot be refused: mirroring tools and Kafka Streams keep old timestamps, and
+/* Finds the records of a produce that are past their topic's retention when they arrive.
+ * Kafka's clients cannot be refused: mirroring tools and Kafka Streams keep old timestamps, and
  * INVALID_TIMESTAMP would stop them for good. */
-#include "broker/request/produce_age.h"
-
 #include "broker/request/state.h"
 #include "broker/shard/problems.h"
 #include "broker/shard/shard.h"

@@ -15,7 +15,6 @@
  * Owner: the partition's shard; between begin and done, the job. */
 #include "broker/request/op_produce.h"
 #include "broker/request/produce.h"
-#include "broker/request/produce_convert.h"
 #include "broker/request/produce_guard.h"
 #include "broker/request/produce_schedule.h"
 #include "broker/request/state.h"

@@ -1,10 +1,9 @@
 /* Calls for the state of share-partitions. In a cluster they are forwarded (E2), and only the broker may ask (E8).
  *
  * Owner: the caller's shard; at the leader, the shard that serves the call. */
-#include "broker/request/share_state.h"
-
 #include "broker/request/coordinators.h"
 #include "broker/request/op_share_state.h"
+#include "broker/request/state.h"
 
 typedef struct far_state {
     cnk_forward call;

@@ -2,6 +2,9 @@
 #ifndef CNK_REQUEST_STATE_H
 #define CNK_REQUEST_STATE_H
 
+#include "broker/request/fetch.h"
+#include "broker/request/forward.h"
+#include "broker/request/op_produce.h"
 #include "broker/request/request.h"
 #include "platform/base/rope.h"
 
@@ -132,5 +135,69 @@ typedef struct cnk_request_shard {
         cnk_latency produce_latency, fetch_latency;
     } stats;
 } cnk_request_shard;
+
+/* ---- fetch_continue.c -------------------------------------------------------------------------------------------- */
+
+typedef struct cnk_fetch_continuation cnk_fetch_continuation;
+
+/* Extends the data of the wants that have stopped short. Returns false if nothing is left to do; otherwise
+ * cnk_fetch_continue_done follows. Without memory, the data stays as it is. */
+bool cnk_fetch_continue_begin(cnk_fetch_state *state);
+/* Gives the added data back, and frees the continuation. Other fetches may complete from inside. */
+void cnk_fetch_continue_end(cnk_fetch_continuation *continuation);
+
+/* Starts the next round, in fetch.c. Its parts have their `sub`, and part i goes on behind wants[i]. It never waits
+ * for records or for memory, and fills in no results of `op`. Returns CNK_DONE, CNK_PENDING or ENOMEM. */
+int cnk_fetch_begin_round(const cnk_fetch_state *before, cnk_fetch *op, cnk_fetch_want *const *wants);
+/* Takes the fetch to its next step, in fetch.c. */
+void cnk_fetch_continue_done(cnk_fetch_state *state);
+
+/* ---- fetch_forward.c --------------------------------------------------------------------------------------------- */
+
+typedef struct cnk_forwarded_fetch cnk_forwarded_fetch;
+
+/* As cnk_broker_fetch and its companions. */
+int cnk_request_forward_fetch(cnk_shard *shard, cnk_fetch *op);
+void cnk_request_forward_fetch_cancel(cnk_forwarded_fetch *f);
+void cnk_request_forward_fetch_hurry(cnk_forwarded_fetch *f);
+void cnk_request_forward_fetch_end(cnk_fetch *op);
+
+void cnk_request_forward_fetches_stop(cnk_shard *shard); /* ends the fetches that wait for memory */
+void cnk_request_forward_fetches_keep(cnk_shard *shard); /* lets answers outlive the broker; while no loop runs */
+
+/* ---- fetch_rewrite.c --------------------------------------------------------------------------------------------- */
+
+/* Returns whether the fetch asks for the portable form, and a batch of it may have another. */
+bool cnk_fetch_rewrite_is_due(const cnk_fetch_state *state);
+/* Rewrites such batches, if state->reserved gives the room. Returns false without memory, and the wants have that
+ * error; otherwise cnk_fetch_rewrite_done follows. */
+bool cnk_fetch_rewrite_begin(cnk_fetch_state *state);
+/* Continues the fetch, in fetch.c. The new batches take so many bytes. With `lacks_room`, a batch needed a rewrite,
+ * and nothing was reserved. */
+void cnk_fetch_rewrite_done(cnk_fetch_state *state, uint64_t bytes, bool lacks_room);
+/* Frees state->rewriting, which must exist. */
+void cnk_fetch_rewrite_free(cnk_fetch_state *state);
+
+/* Sets `may_hot_need_rewrite` of a want with hot data. The partition's shard. */
+void cnk_fetch_rewrite_check_hot(const cnk_partition *p, const cnk_log *log, cnk_fetch_want *w);
+
+/* ---- produce_age.c ----------------------------------------------------------------------------------------------- */
+
+/* Returns EINVALIDTIMESTAMP if the part's operation refuses such a record. For a Kafka client, it raises a problem instead. */
+int cnk_produce_check_age(cnk_shard *shard, const cnk_meta_topic *topic, cnk_produce_part *part, int64_t now_ms);
+
+/* ---- produce_convert.c ------------------------------------------------------------------------------------------- */
+
+int cnk_convert_begin(cnk_shard *owner, cnk_produce_part *part); /* 0: cnk_produce_converted comes, later */
+bool cnk_convert_cancel(cnk_produce_part *part);                 /* true: it had not begun, and does not come */
+void cnk_convert_free(cnk_produce_part *part);                   /* after it has come; NULL-safe */
+
+/* ---- share_state.c ----------------------------------------------------------------------------------------------- */
+
+extern const cnk_forward_row cnk_request_share_state_row;
+
+/* Carries out cnk_coord_share_order. It holds the shard's stop until `done`. */
+int cnk_request_share_order(cnk_shard *shard, const struct cnk_share_state_request *request,
+                            void (*done)(void *arg, int code), void *arg);
 
 #endif
