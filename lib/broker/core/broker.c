@@ -17,7 +17,6 @@
 
 #include "broker/shard/look.h"
 #include "storage/backup/backup.h"
-#include "broker/admin/internal_topic.h"
 #include "storage/backup/read_only.h"
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
@@ -98,7 +97,6 @@ static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .signalled = cnk_controller_signalled,
                                       .metadata_changed = cnk_controller_metadata_changed,
                                       .read_index_answered = cnk_controller_confirm,
-                                      .create_internal_topic = cnk_admin_internal_topic_create,
                                       .check_groups = cnk_core_check_groups,
                                       .forward_admin = cnk_remote_forward_admin,
                                       .check_moves = cnk_controller_manual_moves_check,
@@ -107,7 +105,6 @@ static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .schedule_row = &cnk_schedule_row,
                                       .schedule_admit = cnk_schedule_admit,
                                       .majority_ms = majority_ms,
-                                      .schedule_ms = cnk_housekeeping_clock_schedule_ms,
                                       .serve_rpc = cnk_remote_serve};
 
 /* The records and the groups' offsets stay as the backup has them. */

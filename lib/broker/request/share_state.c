@@ -1,6 +1,7 @@
 /* Calls for the state of share-partitions. In a cluster they are forwarded (E2), and only the broker may ask (E8).
  *
  * Owner: the caller's shard; at the leader, the shard that serves the call. */
+#include "broker/admin/op_ensure_topic.h"
 #include "broker/request/coordinators.h"
 #include "broker/request/op_share_state.h"
 #include "broker/request/state.h"
@@ -87,10 +88,12 @@ void cnk_broker_share_state_end(cnk_share_state_call *op) { cnk_arena_free(&op->
 
 /* ---- orders of a group's coordinator ---------------------------------------------------------------------------- */
 
+enum { CREATE_TIMEOUT_MS = 10000 };
+
 typedef struct order {
     cnk_share_state_call op;
     cnk_shard *shard;
-    cnk_wait topic;
+    cnk_ensure_topic ensure;
     void (*done)(void *arg, int code);
 } order;
 
@@ -109,23 +112,29 @@ static int order_send(order *o) {
     return rc == CNK_DONE ? o->op.call.head.error : rc;
 }
 
-static void topic_created(cnk_wait *wait, int code) {
-    order *o = CNK_CONTAINER(wait, order, topic);
-    if (code == 0) code = order_send(o);
+static void topic_created(cnk_ensure_topic *ensure) {
+    order *o = CNK_CONTAINER(ensure, order, ensure);
+    const int code = ensure->topic.error ? ensure->topic.error : order_send(o);
     if (code != 0) order_end(o, code);
+}
+
+static int create_topic(order *o) {
+    static const cnk_context in_process = {0};
+    o->ensure = (cnk_ensure_topic){.context = &in_process,
+                                   .purpose = CNK_FOR_INTERNAL,
+                                   .topic.name = cnk_text_of(CNK_COORD_SHARE_TOPIC),
+                                   .timeout_ms = CREATE_TIMEOUT_MS,
+                                   .done = topic_created};
+    return cnk_broker_ensure_topic(o->shard, &o->ensure);
 }
 
 int cnk_request_share_order(cnk_shard *shard, const cnk_share_state_request *request, void (*done)(void *arg, int code),
                             void *arg) {
     order *o = cnk_malloc(sizeof *o);
     if (o == NULL) return CHRONIK_ENOMEM;
-    *o = (order){.op = {.call = *request, .done = order_answered, .arg = arg},
-                 .shard = shard,
-                 .topic.run = topic_created,
-                 .done = done};
+    *o = (order){.op = {.call = *request, .done = order_answered, .arg = arg}, .shard = shard, .done = done};
     int rc = order_send(o);
-    if (rc == CHRONIK_ENOTCOORDINATOR)
-        rc = shard->broker->hooks->create_internal_topic(shard, CNK_COORD_SHARE_TOPIC, &o->topic);
+    if (rc == CHRONIK_ENOTCOORDINATOR) rc = create_topic(o);
     if (rc == 0)
         cnk_shard_hold(shard);
     else

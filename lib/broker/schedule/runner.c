@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/housekeeping/clock.h"
 #include "broker/request/link_events.h"
 #include "broker/shard/look.h"
 #include "broker/shard/problems.h"
@@ -286,7 +287,7 @@ static void resume(cnk_scheduler *s) {
         return;
     }
 
-    s->now_ms = shard->broker->hooks->schedule_ms(shard, &s->doubted_ms);
+    s->now_ms = cnk_housekeeping_clock_schedule_ms(shard, &s->doubted_ms);
     s->wake_ms = INT64_MAX;
     cnk_schedule_held_watch(s);
 

@@ -180,10 +180,8 @@ typedef struct cnk_shard_hooks {
     /* Checks a client's batch for a scheduling topic: schedule/scheduler.h. */
     int (*schedule_admit)(cnk_partition *p, const cnk_batch *batch, const char **ret_why);
     int64_t (*majority_ms)(cnk_shard *shard); /* the wall clock, or the majority's if it is ahead of that */
-    int64_t (*schedule_ms)(cnk_shard *shard, int64_t *ret_doubted_ms); /* the time of schedules: housekeeping/clock.h */
     /* On each shard: the metadata has changed. Takes the reference. */
     void (*image_apply)(cnk_shard *shard, cnk_meta_image *image);
-    int (*create_internal_topic)(cnk_shard *shard, const char *name, cnk_wait *wait); /* admin/internal_topic.h */
     /* On shard 0: refuses to delete topics with a backlog, or to add partitions to ordered queues. Then calls `next`. */
     void (*check_backlogs)(struct cnk_admin *admin, void (*next)(struct cnk_admin *admin));
     /* On each shard, and only in a cluster. */
