@@ -32,16 +32,14 @@ static void on_due(cnk_deadline *deadline);
 static bool go_on(cnk_shard *shard);
 static void look(cnk_partition *p, const cnk_limit_verdict *verdict);
 
-static void count(cnk_shard *shard) {
-    cnk_counter *c = &shard->housekeeping->stats.producers;
-    cnk_counter_add(c, cnk_replica_shard_producers(shard->replicas) - cnk_counter_get(c));
-}
-
 void cnk_expiry_watch(cnk_shard *shard) {
-    count(shard);
+    const uint64_t producers = cnk_replica_shard_producers(shard->replicas);
+    cnk_counter *gauge = &shard->housekeeping->stats.producers;
+    cnk_counter_add(gauge, producers - cnk_counter_get(gauge));
+
     const cnk_broker_options *o = &shard->broker->options;
     struct cnk_expiry_rounds *rounds = &shard->housekeeping->expiry;
-    if (rounds->deadline.slot != 0 || cnk_replica_shard_producers(shard->replicas) == 0) return;
+    if (rounds->deadline.slot != 0 || producers == 0) return;
     if (o->producer_expiration_ms <= 0 || shard->stopping || shard->fenced) return;
     rounds->deadline.fire = on_due;
     cnk_shard_deadline_set_reserved(shard, &rounds->deadline,

@@ -769,6 +769,8 @@ static cnk_fetch_state *next_waiting(const cnk_shard *shard) {
 }
 
 void cnk_fetch_admit(cnk_shard *shard) {
+    if (cnk_list_empty(&shard->request->fetch.waiting)) return;
+
     for (cnk_fetch_state *next; (next = next_waiting(shard)) != NULL;) {
         cnk_list_remove(&next->cold_node);
         if (!cold_begin(next)) { /* at the end of the list again: it was the first */

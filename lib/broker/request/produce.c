@@ -117,9 +117,10 @@ static inline void part_reset(cnk_produce_part *part) {
 }
 
 static inline void send_to_owner(cnk_shard *shard, cnk_produce_part *part) {
-    cnk_counter_add(&shard->request->stats.produce_parts, 1);
-    cnk_counter_add(&shard->request->stats.produce_bytes, part->len);
-    cnk_counter_add(&shard->request->stats.produce_records, (uint64_t)part->batch.count);
+    cnk_request_shard *r = shard->request;
+    cnk_counter_add(&r->stats.produce_parts, 1);
+    cnk_counter_add(&r->stats.produce_bytes, part->len);
+    cnk_counter_add(&r->stats.produce_records, (uint64_t)part->batch.count);
     part->post.run = run_at_owner;
     cnk_shard_post(shard, part->route.owner, &part->post);
 }
@@ -205,21 +206,22 @@ void cnk_produce_stop(cnk_shard *shard) {
 }
 
 void cnk_produce_flush(cnk_shard *shard) {
-    if (shard->request->produce.queues) cnk_produce_queues_flush(shard);
-    for (cnk_list *node; (node = cnk_list_pop_front(&shard->request->produce.taken)) != NULL;) {
+    cnk_request_shard *r = shard->request;
+    if (r->produce.queues) cnk_produce_queues_flush(shard);
+    for (cnk_list *node; (node = cnk_list_pop_front(&r->produce.taken)) != NULL;) {
         cnk_produce *op = CNK_CONTAINER(node, cnk_produce, taken_node);
         op->data_needed = false;
         op->taken(op);
     }
-    if (cnk_list_empty(&shard->request->produce.done)) return;
+    if (cnk_list_empty(&r->produce.done)) return;
     uint64_t now = cnk_shard_now_ns(shard); /* once for all that a sync has made durable */
-    for (cnk_list *node; (node = cnk_list_pop_front(&shard->request->produce.done)) != NULL;) {
+    for (cnk_list *node; (node = cnk_list_pop_front(&r->produce.done)) != NULL;) {
         cnk_produce *op = CNK_CONTAINER(node, cnk_produce, done_node);
         cnk_list_remove(&op->node);
         cnk_shard_deadline_clear(shard, &op->deadline);
         op->data_needed = false;
         op->ended_ns = now > op->begun_ns ? now : op->begun_ns;
-        cnk_latency_add(&shard->request->stats.produce_latency, op->ended_ns - op->begun_ns);
+        cnk_latency_add(&r->stats.produce_latency, op->ended_ns - op->begun_ns);
         op->done(op);
     }
 }
