@@ -15,7 +15,7 @@
 #
 # VARIANT=release|debug|test|asan|tsan|fuzz|coverage chooses the flags; each variant has a directory of its own under build/.
 # WERROR=1 turns warnings into errors. `make` alone touches neither the network nor anything outside this directory.
-# ./configure --without-sql --without-search --without-registry --without-links --without-testkit --without-console --without-http leave parts out: see lib/node/absent/README.md.
+# ./configure --without-sql --without-search --without-registry --without-links --without-testkit --without-console --without-http leave parts out: see lib/assembly/stubs/README.md.
 # PORTABLE=1 takes the code for other systems on Linux, too: see "Ports" in lib/platform/io/README.md.
 
 ifeq ($(filter grouped-target,$(.FEATURES)),)
@@ -248,7 +248,7 @@ $(shell mkdir -p $(B); printf '%s\n' '$(COMPILE) $(LDFLAGS) $(VERSION)' >$(B)/fl
 endif
 
 # PORTABLE=1 changes these objects alone. The name of an empty file records the last choice.
-PORTED := $(patsubst %,$(B)/obj/%.o,lib/node/shared/socket lib/platform/base/process lib/platform/io/bell lib/platform/io/disk lib/platform/io/event lib/platform/io/file_system lib/platform/io/net lib/platform/io/system server/chronikd/fixture server/chronikd/fixture_options server/chronikd/signals tests/unit/test_io_event)
+PORTED := $(patsubst %,$(B)/obj/%.o,lib/assembly/multiprocess/socket lib/platform/base/process lib/platform/io/bell lib/platform/io/disk lib/platform/io/event lib/platform/io/file_system lib/platform/io/net lib/platform/io/system server/chronikd/fixture server/chronikd/fixture_options server/chronikd/signals tests/unit/test_io_event)
 $(PORTED): private CFLAGS += $(if $(filter 1,$(PORTABLE)),-DCNK_PORTABLE)
 $(PORTED): $(B)/calls.$(if $(filter 1,$(PORTABLE)),portable,native)
 $(B)/calls.portable $(B)/calls.native:
@@ -256,7 +256,7 @@ $(B)/calls.portable $(B)/calls.native:
 
 # ---- sources --------------------------------------------------------------------------------------------------------
 
-# The folders and modules of each part that configure can leave out. Then lib/node/absent/PART.c stands in for them.
+# The folders and modules of each part that configure can leave out. Then lib/assembly/stubs/PART.c stands in for them.
 OF_sql      := sql/*/*
 OF_search   := search/query/* search/indexer/* search/elastic/*
 OF_registry := schemas/*/*
@@ -268,13 +268,13 @@ OF_gateway  := http/gateway/*
 ABSENT      := $(WITHOUT) $(if $(filter http registry,$(WITHOUT)),gateway)
 # These go with the second of two parts.
 if_both      = $(if $(filter-out $(WITHOUT),$(1)),,$(2))
-OF_PAIRS    := $(call if_both,search sql,search/*/*) $(call if_both,search http,node/api/append node/api/recall)
+OF_PAIRS    := $(call if_both,search sql,search/*/*) $(call if_both,search http,node/dispatch/append node/dispatch/recall)
 # The records that HTTP reads need these in any build.
 OF_ALL      := search/query/put search/match/date search/match/text
 lib_files    = $(wildcard $(1:%=lib/%.c))
-OMITTED     := $(filter-out $(call lib_files,$(OF_ALL)),$(call lib_files,node/absent/* $(foreach part,$(ABSENT),$(OF_$(part))) $(OF_PAIRS)))
+OMITTED     := $(filter-out $(call lib_files,$(OF_ALL)),$(call lib_files,assembly/stubs/* $(foreach part,$(ABSENT),$(OF_$(part))) $(OF_PAIRS)))
 
-LIB_SOURCES     := $(sort $(filter-out $(OMITTED),$(wildcard lib/*/*/*.c)) $(ABSENT:%=lib/node/absent/%.c))
+LIB_SOURCES     := $(sort $(filter-out $(OMITTED),$(wildcard lib/*/*/*.c)) $(ABSENT:%=lib/assembly/stubs/%.c))
 # The files that include SQLite's header become one object with it.
 SQLITE_CALLERS  := $(patsubst %.c,$(B)/obj/%.o,$(shell grep -l 'include <sqlite3.h>' lib/sql/engine/*.c))
 LIB_OBJECTS     := $(filter-out $(SQLITE_CALLERS),$(LIB_SOURCES:%.c=$(B)/obj/%.o)) $(if $(filter sql,$(WITHOUT)),,$(SQLITE_OBJECTS))
@@ -283,7 +283,7 @@ LIB_OBJECTS     += $(if $(MUTATIONS),$(B)/obj/tests/mutations/switches.o)
 # Each program is a folder of server/. chronikd and chronik-ctl share server/common/.
 server_objects   = $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard $(1:%=server/%/*.c))))
 DAEMON_OBJECTS  := $(call server_objects,chronikd common) $(if $(filter coverage,$(VARIANT)),$(B)/obj/tests/coverage/dump.o)
-CTL_OBJECTS     := $(call server_objects,ctl fronts common)
+CTL_OBJECTS     := $(call server_objects,ctl kafka_tools common)
 BENCH_OBJECTS   := $(call server_objects,bench)
 DAEMON          := $(B)/bin/chronikd
 BENCH           := $(if $(filter yes,$(HAVE_RDKAFKA)),$(filter-out $(LEFT_OUT),$(B)/bin/chronik-bench))
@@ -301,7 +301,7 @@ TEST_PROGRAMS   := $(patsubst tests/%.c,$(B)/%,$(sort $(wildcard tests/*/prog_*.
 BENCH_PROGRAMS  := $(patsubst tests/%.c,$(B)/%,$(sort $(wildcard tests/bench/bench_*.c)))
 
 # Test builds compile these folders, which seldom run for each record, with -Og, which saves time.
-UNHURRIED := admin backup conf console controller datadir erase link manage meta registry rest store telemetry wiring
+UNHURRIED := admin admin_routes backup conf console controller datadir erase link meta registry rest store telemetry wiring
 ifneq ($(filter test asan,$(VARIANT)),)
 $(patsubst %.c,$(B)/obj/%.o,$(call lib_files,$(UNHURRIED:%=*/%/*))) $(DAEMON_OBJECTS): private OWN_LEVEL := -Og
 endif
@@ -371,7 +371,7 @@ $(B)/obj/tests/%.o: tests/%.c $(B)/flags | $(GEN_HEADERS)
 	@mkdir -p $(@D)
 	$(call say,CC)$(CCACHE) $(COMPILE) $(OWN_FLAGS) -Itests -MMD -MP -c -o $@ $<
 # Optimizing this code takes longer than running it.
-$(foreach folder,tests/unit tests/fuzz server/ctl server/fronts,build/test/obj/$(folder)/%.o build/asan/obj/$(folder)/%.o): private OWN_LEVEL := -O0
+$(foreach folder,tests/unit tests/fuzz server/ctl server/kafka_tools,build/test/obj/$(folder)/%.o build/asan/obj/$(folder)/%.o): private OWN_LEVEL := -O0
 $(B)/obj/server/%.o: server/%.c $(B)/flags | $(GEN_HEADERS)
 	@mkdir -p $(@D)
 	$(call say,CC)$(CCACHE) $(CC) -std=c11 -D_GNU_SOURCE -Iinclude -Ilib -Iserver -I$(B)/gen -DCNK_VERSION='"$(VERSION)"' $(WARNINGS) $(CFLAGS) -MMD -MP -c -o $@ $<
@@ -490,7 +490,7 @@ $(MANUAL): $(B)/man/%: man/%.md tools/manual/roff.awk $(B)/flags
 $(B)/rows/conf: $(B)/obj/lib/platform/conf/gen/rows.o
 $(B)/rows/files: $(B)/obj/lib/platform/io/gen/rows.o
 $(B)/rows/sql: $(B)/obj/lib/sql/engine/gen/rows.o
-$(B)/rows/http: $(B)/obj/lib/node/wiring/gen/rows.o
+$(B)/rows/http: $(B)/obj/lib/assembly/wiring/gen/rows.o
 $(ROWS): $(B)/libchronik.a
 	@mkdir -p $(@D)
 	$(call say,LINK)$(CC) -o $@ $(filter %.o,$^) $(B)/libchronik.a $(LDFLAGS) $(LIBS_NEEDED)

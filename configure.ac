@@ -46,7 +46,7 @@ CNK_NEED([mbedtls/ssl.h], [mbedtls_ssl_init], [mbedtls], [mbedtls])
 CNK_NEED([mbedtls/x509_crt.h], [mbedtls_x509_crt_init], [mbedx509], [mbedtls])
 CNK_NEED([mbedtls/md.h], [mbedtls_md_setup], [mbedcrypto], [mbedtls])
 
-dnl The parts that a build can leave out: see lib/node/absent/README.md.
+dnl The parts that a build can leave out: see lib/assembly/stubs/README.md.
 AC_ARG_WITH([sql], [AS_HELP_STRING([--without-sql], [leave out SQL and views, which need SQLite])])
 AC_ARG_WITH([search], [AS_HELP_STRING([--without-search], [leave out search, its index, and Elasticsearch's API])])
 AC_ARG_WITH([registry], [AS_HELP_STRING([--without-registry], [leave out schemas, and so SQL, search and records over HTTP])])

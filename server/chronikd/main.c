@@ -45,7 +45,7 @@
 #include "fixture.h"
 #include "help.h"
 #include "local_cluster.h"
-#include "node/wiring/in_force.h"
+#include "assembly/wiring/in_force.h"
 #include "platform/base/mem.h"
 #include "platform/base/utf8.h"
 #include "platform/conf/arguments.h"

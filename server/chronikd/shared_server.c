@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "node/shared/options.h"
+#include "assembly/multiprocess/options.h"
 #include "platform/base/error.h"
 
 #define LOG_FILE "shared.log"

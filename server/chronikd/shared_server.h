@@ -1,4 +1,4 @@
-/* `chronikd shared-server DIR [look]`: the server that a shared open or a tool starts. lib/node/shared/start.h has its protocol. */
+/* `chronikd shared-server DIR [look]`: the server that a shared open or a tool starts. lib/assembly/multiprocess/start.h has its protocol. */
 #ifndef CHRONIKD_SHARED_SERVER_H
 #define CHRONIKD_SHARED_SERVER_H
 

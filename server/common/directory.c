@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/shared/tool.h"
+#include "assembly/multiprocess/tool.h"
 #include "program.h"
 
 static cnk_shared_tool *tool;

@@ -15,7 +15,7 @@
 #include "certificates.h"
 #include "broker/kclient/kclient.h"
 #include "common/directory.h"
-#include "node/shared/tool.h"
+#include "assembly/multiprocess/tool.h"
 #include "options.h"
 #include "platform/base/map.h"
 #include "print.h"

@@ -19,7 +19,7 @@
 #include "client.h"
 #include "complete.h"
 #include "data_dir.h"
-#include "fronts/front.h"
+#include "kafka_tools/front.h"
 #include "options.h"
 #include "platform/base/mem.h"
 #include "platform/conf/arguments.h"

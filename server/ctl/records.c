@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "common/directory.h"
-#include "node/shared/tool.h"
+#include "assembly/multiprocess/tool.h"
 #include "options.h"
 #include "print.h"
 #include "properties.h"

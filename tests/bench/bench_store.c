@@ -11,7 +11,7 @@
 #include "platform/base/assert.h"
 #include "replication/replica/manifest.h"
 #include "platform/io/posix.h"
-#include "node/wiring/node.h"
+#include "assembly/wiring/node.h"
 #include "storage/store/store.h"
 
 enum {

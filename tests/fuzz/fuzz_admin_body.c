@@ -1,6 +1,6 @@
 /* A body below /admin, read as each type of request. Records are then decoded. */
-#include "node/api/record_json.h"
-#include "node/api/types.h"
+#include "node/dispatch/record_json.h"
+#include "node/dispatch/types.h"
 #include "platform/base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/auth/hash.h"
+#include "platform/auth/hash.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

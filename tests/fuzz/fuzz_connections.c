@@ -1,5 +1,5 @@
 /* The query for connections that another node sends, and the report that it returns. */
-#include "node/manage/connections.h"
+#include "node/admin_routes/connections.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 

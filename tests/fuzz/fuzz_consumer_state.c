@@ -1,7 +1,7 @@
 /* The state with which a shared directory's client makes its consumer again. The first byte chooses a reader, a member or
  * a worker. The export of an accepted state must be accepted too. The client keeps any state, and moves no place back. */
 #include "node/client/worker.h"
-#include "node/shared/client_state.h"
+#include "assembly/multiprocess/client_state.h"
 #include "platform/base/assert.h"
 #include "platform/base/process.h"
 

@@ -2,7 +2,7 @@
  * written again. Its MAC depends on its expiry. */
 #include <stdlib.h>
 
-#include "node/api/session_cookie.h"
+#include "node/dispatch/session_cookie.h"
 #include "platform/base/base64.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

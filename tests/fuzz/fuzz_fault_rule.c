@@ -2,7 +2,7 @@
  * request, behind the index of its message and its version. Its error response must be one that can be encoded. */
 #include "broker/protocol/errors.h"
 #include "broker/protocol/messages.h"
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/assert.h"
 #include "testkit/controls/refusal.h"
 #include "testkit/controls/rule.h"

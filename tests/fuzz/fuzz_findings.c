@@ -1,5 +1,5 @@
 /* The findings that another node sends for a check. The texts of each end within the bytes that it has taken. */
-#include "node/manage/findings.h"
+#include "node/admin_routes/findings.h"
 #include "platform/base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -5,7 +5,7 @@
  * refused have a sentence. */
 #include <string.h>
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "platform/base/assert.h"
 
 enum { NAME_BYTES = 4096 };

@@ -5,7 +5,7 @@
 
 #include <chronik/admin.h>
 
-#include "node/api/input.h"
+#include "node/dispatch/input.h"
 #include "platform/base/assert.h"
 #include "schemas/registry/routes.h"
 #include "schemas/routes/routes.h"

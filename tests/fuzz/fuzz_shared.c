@@ -7,10 +7,10 @@
 
 #include <chronik/sql.h>
 
-#include "node/shared/calls.h"
-#include "node/shared/claim_codec.h"
-#include "node/shared/reply.h"
-#include "node/shared/stream.h"
+#include "assembly/multiprocess/calls.h"
+#include "assembly/multiprocess/claim_codec.h"
+#include "assembly/multiprocess/reply.h"
+#include "assembly/multiprocess/stream.h"
 #include "platform/base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

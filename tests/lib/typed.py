@@ -28,7 +28,7 @@ def conforms(api, schema, value):
     elif isinstance(value, dict):
         members = schema.get('properties', dict.fromkeys(value, schema.get('additionalProperties')))
         assert set(schema.get('required', [])) <= set(value) <= set(members), (
-            f'lib/node/api/types.c has {list(members)} for {value}'
+            f'lib/node/dispatch/types.c has {list(members)} for {value}'
         )
         for name in value:
             conforms(api, members[name], value[name])

@@ -1,4 +1,4 @@
-"""Builds without parts (lib/node/absent/README.md): each links, refuses by name, and keeps what a full build has stored."""
+"""Builds without parts (lib/assembly/stubs/README.md): each links, refuses by name, and keeps what a full build has stored."""
 
 import contextlib
 import glob
@@ -151,7 +151,7 @@ def test_size(_):
 
 
 def test_size_of_chronik_ctl(d):
-    """One call into lib/node/wiring would link the whole broker."""
+    """One call into lib/assembly/wiring would link the whole broker."""
     subprocess.run(['strip', '-o', f'{d}/ctl', f'{ROOT}/build/release/bin/chronik-ctl'], check=True)
     assert os.path.getsize(f'{d}/ctl') < CTL_BYTES
 

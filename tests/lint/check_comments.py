@@ -41,7 +41,7 @@ SENTENCE = re.compile(r'/\*+ (?!(?:As|Is|Its|This)\b)[A-Z][a-z]+s,? .*\.\s', re.
 def interface_headers(root: Path) -> set[str]:
     rows = [line.split() for line in (root / 'lib/layers').read_text('utf-8').splitlines() if not line.startswith('#')]
     public = {str(path.relative_to(root)) for path in root.glob('include/chronik/*.h')}
-    listed = {f'lib/{row[1]}/{word}' for row in rows for word in row if word.endswith('.h')}
+    listed = {f'lib/{row[0]}/{word}' for row in rows for word in row if word.endswith('.h')}
     return public | {path for path in listed if (root / path).exists()}  # the build generates the others
 
 

@@ -1,4 +1,4 @@
-"""Puts back each bug of lib/broker/auth/bugs.h, and sees that a test fails for that very reason."""
+"""Puts back each bug of lib/platform/auth/bugs.h, and sees that a test fails for that very reason."""
 
 import os
 import shutil

@@ -1,4 +1,4 @@
-/* Runs lib/links/link on each simulated node, as lib/node/wiring does on a real one, and types an operator's commands. */
+/* Runs lib/links/link on each simulated node, as lib/assembly/wiring does on a real one, and types an operator's commands. */
 #include "platform/base/json.h"
 #include "sim/link.h"
 

@@ -2,7 +2,7 @@
 #ifndef CNK_TESTS_LOGIN_WORLD_H
 #define CNK_TESTS_LOGIN_WORLD_H
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "broker/kafka/conn.h"
 
 static chronik_job *login_job; /* one connection has one at a time */

@@ -7,7 +7,7 @@
 #include <chronik/producer.h>
 #include <chronik/sql.h>
 
-#include "node/shared/client_state.h"
+#include "assembly/multiprocess/client_state.h"
 #include "node_host.h"
 
 #define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/auth/auth.h"
-#include "broker/auth/hash.h"
+#include "platform/auth/auth.h"
+#include "platform/auth/hash.h"
 #include "platform/base/mem.h"
 
 #define CLIENT_NONCE "rOprNGfwEbeRWgbNEkqO"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "platform/conf/conf.h"
 
 #define SECURITY "org.apache.kafka.common.security."

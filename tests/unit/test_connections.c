@@ -1,7 +1,7 @@
 /* The rates of a connection, its labels, and the rows that nodes exchange. */
 #include <check.h>
 
-#include "node/manage/connection_rows.h"
+#include "node/admin_routes/connection_rows.h"
 
 #define OPENED_NS UINT64_C(777000000123)
 #define AT_MS(ms) (OPENED_NS + UINT64_C(1000000) * (ms))

@@ -2,7 +2,7 @@
  * and what ends the connection. */
 #include <check.h>
 
-#include "broker/auth/hash.h"
+#include "platform/auth/hash.h"
 #include "kafka_client.h"
 #include "kafka_fake_broker.h"
 #include "login_world.h"

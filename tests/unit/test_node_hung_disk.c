@@ -11,7 +11,7 @@
 #include <chronik/wal.h>
 
 #include "broker/shard/shard.h"
-#include "node/wiring/node.h"
+#include "assembly/wiring/node.h"
 #include "unit/node_host.h"
 
 enum { LONE_COMMITS = 20 };

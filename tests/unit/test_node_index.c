@@ -11,7 +11,7 @@
 #include "platform/base/rng.h"
 #include "search/indexer/indexer.h"
 #include "kafka_txn.h"
-#include "node/wiring/node.h"
+#include "assembly/wiring/node.h"
 #include "node_host.h"
 
 enum { ANSWER_BYTES = 4 << 20, WAIT_MS = 60000 };

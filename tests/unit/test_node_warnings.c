@@ -1,6 +1,6 @@
 /* node: what is told at the start of what is open. The listeners are said to be reachable, and are not: nothing is bound. */
 #include "node/transport/transport.h"
-#include "node/wiring/node.h"
+#include "assembly/wiring/node.h"
 #include "node_host.h"
 
 typedef struct listener {

@@ -3,7 +3,7 @@
 
 #include <chronik/admin.h>
 
-#include "node/wiring/node.h"
+#include "assembly/wiring/node.h"
 #include "node_host.h"
 
 #define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})

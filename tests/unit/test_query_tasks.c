@@ -8,7 +8,7 @@
 #include <chronik/admin.h>
 #include <chronik/store.h>
 
-#include "node/wiring/node.h"
+#include "assembly/wiring/node.h"
 #include "node_host.h"
 #include "search/indexer/gaps.h"
 #include "search/query/jobs.h"

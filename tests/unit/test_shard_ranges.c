@@ -1,7 +1,7 @@
 /* Which shard owns a stream, which shards are a pair, and how many a node runs. */
 #include <check.h>
 
-#include "node/wiring/shards.h"
+#include "assembly/wiring/shards.h"
 #include "replication/replica/ranges.h"
 
 /* Nodes of different releases must agree on them. */

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/wiring/sizing.h"
+#include "assembly/wiring/sizing.h"
 #include "sim/io_sim.h"
 #include "storage/wal/internal.h"
 

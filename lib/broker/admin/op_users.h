@@ -2,7 +2,7 @@
 #ifndef CNK_ADMIN_OP_USERS_H
 #define CNK_ADMIN_OP_USERS_H
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "broker/shard/context.h"
 
 #define CNK_USERS_MAX 10000 /* credentials in the metadata */

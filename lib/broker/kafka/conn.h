@@ -27,7 +27,7 @@
 
 #include <chronik/io.h>
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "broker/core/broker.h"
 #include "platform/base/metric.h"
 #include "platform/net/client.h"

@@ -6,7 +6,7 @@
  * they would work without the option. Both mechanisms go, because a client stops at the first error.
  *
  * Beside a port that is open to other machines, a success carries a warning, or a new user is refused: cnk_kafka_open_port. */
-#include "broker/auth/users.h"
+#include "platform/auth/users.h"
 #include "broker/kafka/login.h"
 #include "platform/base/map.h"
 

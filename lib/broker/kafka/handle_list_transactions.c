@@ -4,7 +4,7 @@
  * to that of the list. One that needs more is refused like a wrong one. */
 #include <time.h>
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "broker/kafka/internal.h"
 
 enum { WORK_BASE = 1000000, WORK_OF_BYTE = 32 };

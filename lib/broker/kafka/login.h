@@ -17,8 +17,8 @@
 #ifndef CNK_KAFKA_LOGIN_H
 #define CNK_KAFKA_LOGIN_H
 
-#include "broker/auth/auth.h"
-#include "broker/auth/delegation.h"
+#include "platform/auth/auth.h"
+#include "platform/auth/delegation.h"
 #include "broker/kafka/internal.h"
 #include "broker/oauth/bearer.h"
 #include "broker/oauth/oauth.h"

@@ -5,7 +5,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "broker/kclient/config.h"
 #include "broker/kclient/failure.h"
 #include "platform/base/ascii.h"

@@ -1,7 +1,7 @@
 /* Frames: a length, a header and a message. No I/O; the client's thread. */
 #include "broker/kclient/request.h"
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 
 enum { CHUNK_BYTES = 4096, DECODED_BYTES_MAX = 512 << 20 };
 

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "broker/auth/hash.h"
+#include "platform/auth/hash.h"
 #include "platform/base/base64.h"
 #include "platform/base/put.h"
 

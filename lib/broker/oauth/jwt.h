@@ -2,7 +2,7 @@
 #ifndef CNK_OAUTH_JWT_H
 #define CNK_OAUTH_JWT_H
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "broker/oauth/jwks.h"
 
 enum { CNK_JWT_BYTES_MAX = 65536 };

@@ -1,5 +1,5 @@
 /* Idempotency keys as a log remembers them. Stored keys depend on this function, so it never changes. Any thread. */
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "broker/request/op_produce.h"
 #include "platform/base/bytes.h"
 

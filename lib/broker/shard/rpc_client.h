@@ -32,11 +32,11 @@ enum {
     CNK_ASK_SIZES,        /* of any node: how large are your replicas? (shard/sizes.c) */
     CNK_ASK_ERASE,        /* of any node: begin an erasure, or report on it (erase/report.c) */
     CNK_ASK_LINKS,        /* of any node: report on links, or carry out a command (link/report.c) */
-    CNK_ASK_FINDINGS,     /* of any node: its problems (manage/findings.h) */
+    CNK_ASK_FINDINGS,     /* of any node: its problems (admin_routes/findings.h) */
     CNK_ASK_LEADERS,      /* of any node: which partitions does this third node lead? (controller/leader_relay.c) */
     CNK_ASK_TEST,         /* of any node: its part of a control for tests (controls/relay.c) */
     CNK_ASK_KEYS,         /* of a node with older metadata: these are the nodes' keys (controller/keys.c) */
-    CNK_ASK_CONNECTIONS,  /* of any node: its clients (manage/connection_report.h) */
+    CNK_ASK_CONNECTIONS,  /* of any node: its clients (admin_routes/connection_report.h) */
 };
 
 /* Asks the metadata's leader for a block of producer ids. This and the next three return false if this node has to do

@@ -83,7 +83,7 @@ typedef struct cnk_partition {
         bool busy, asking;
     } confirm;
     struct cnk_linked *link; /* request/link_partition.c; NULL: it has no mark */
-    struct { /* hand_over.c */
+    struct {                 /* hand_over.c */
         uint32_t pins;
         bool has_heir;
         uint64_t heir; /* a member; 0: any */
@@ -232,12 +232,8 @@ struct cnk_broker {
 bool cnk_shard_has(const cnk_shard *shard, const cnk_meta_partition *partition); /* this node has a replica of it */
 int cnk_shard_services_open(cnk_shard *shard, void (*on_retry)(void *shard));    /* `close` follows in any case */
 void cnk_shard_services_close(cnk_shard *shard);
-void cnk_shard_hold(cnk_shard *shard); /* any thread: a stop waits for the release */
-void cnk_shard_release(cnk_shard *shard);
 void cnk_shard_retry_later(cnk_shard *shard); /* what failed for want of memory or room, after CNK_RETRY_MS */
 void cnk_shard_flush(cnk_shard *shard);       /* once, after the events at hand: calls every `done` that is due */
-uint64_t cnk_shard_now_ns(const cnk_shard *shard);
-int64_t cnk_shard_wall_ms(const cnk_shard *shard);
 
 /* runs at once where both are the same */
 static inline void cnk_shard_post(cnk_shard *from, cnk_shard *to, chronik_post *post) {

@@ -1,7 +1,7 @@
 /* The page for people, on the HTTP port: finds messages, shows what producers send and why consumers lag. lib/http/console/web has its files; a browser
  * asks for the rest here, and of searches. routes.c has the paths.
  *
- * The page holds no data, so everybody gets it. What the rest may be shown to: api/access.c.
+ * The page holds no data, so everybody gets it. What the rest may be shown to: dispatch/access.c.
  *
  * Owner: shard 0's thread. */
 #include "http/console/console.h"
@@ -17,8 +17,8 @@
 #include "http/console/routes.h"
 #include "http/console/sampler.h"
 #include "http/console/topics.h"
-#include "node/api/access.h"
-#include "node/api/api.h"
+#include "node/dispatch/access.h"
+#include "node/dispatch/api.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"

@@ -4,7 +4,7 @@
 #define CNK_CONSOLE_CONSOLE_H
 
 #include "broker/service/lag_survey.h"
-#include "node/api/missing.h"
+#include "node/dispatch/missing.h"
 #include "node/runtime/caller.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/json.h"

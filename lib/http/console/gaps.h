@@ -1,4 +1,4 @@
-/* The page's answers wait briefly for other nodes, and list the partitions that they lack as "gaps". api/missing.h has
+/* The page's answers wait briefly for other nodes, and list the partitions that they lack as "gaps". dispatch/missing.h has
  * the form. Shard 0's thread. */
 #ifndef CNK_CONSOLE_GAPS_H
 #define CNK_CONSOLE_GAPS_H

@@ -1,7 +1,7 @@
 /* See identity.h. */
 #include "http/console/identity.h"
 
-#include "node/manage/tally.h"
+#include "node/admin_routes/tally.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
 #include "replication/meta/deleted.h"

@@ -11,9 +11,9 @@
 
 #include "http/console/rights.h"
 #include "http/console/topics.h"
-#include "node/api/access.h"
-#include "node/api/api.h"
-#include "node/api/session.h"
+#include "node/dispatch/access.h"
+#include "node/dispatch/api.h"
+#include "node/dispatch/session.h"
 #include "node/runtime/caller.h"
 #include "node/runtime/disk_status.h"
 #include "node/runtime/runtime.h"

@@ -3,7 +3,7 @@
 #define CNK_CONSOLE_ROUTES_H
 
 #include "http/console/console.h"
-#include "node/api/call.h"
+#include "node/dispatch/call.h"
 
 enum { PAGE_TOPICS, PAGE_GROUPS, PAGE_GROUP, PAGE_RIGHTS, PAGE_HISTORY }; /* the variants of cnk_console_handler */
 

@@ -1,6 +1,6 @@
 /* POST /_page/login gives a cookie for the name:password, token or key in X-API-Key. POST /_page/logout ends that cookie.
  *
- * api/login.c has checked a password or a token before the handler runs, with its limits, delays and audit. The handler checks it once more, against
+ * dispatch/login.c has checked a password or a token before the handler runs, with its limits, delays and audit. The handler checks it once more, against
  * the very credential that goes into the cookie. Otherwise a password that is changed between the two would give a cookie for the new one.
  *
  * The page sends its own path as X-Chronik-Page, and that becomes the cookie's path. So other programs behind the same proxy do not get the cookie.
@@ -11,8 +11,8 @@
 #include "broker/core/broker.h"
 #include "broker/oauth/oauth.h"
 #include "http/console/routes.h"
-#include "node/api/access.h"
-#include "node/api/session.h"
+#include "node/dispatch/access.h"
+#include "node/dispatch/session.h"
 #include "node/runtime/state.h"
 #include "platform/base/crc32c.h"
 #include "platform/base/json_writer.h"

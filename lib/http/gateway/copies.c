@@ -1,7 +1,7 @@
 /* See copies.h. */
 #include "http/gateway/copies.h"
 
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/base64.h"
 #include "platform/base/error.h"
 #include "schemas/registry/version.h"

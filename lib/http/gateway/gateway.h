@@ -2,7 +2,7 @@
 #ifndef CNK_GATEWAY_GATEWAY_H
 #define CNK_GATEWAY_GATEWAY_H
 
-#include "node/api/route.h"
+#include "node/dispatch/route.h"
 
 extern const cnk_api_table cnk_gateway_routes, cnk_gateway_proxy_routes;
 

@@ -2,7 +2,7 @@
 #ifndef CNK_GATEWAY_HANDLERS_H
 #define CNK_GATEWAY_HANDLERS_H
 
-#include "node/api/call.h"
+#include "node/dispatch/call.h"
 
 /* Appends the request's records to a topic. */
 extern const cnk_api_handler cnk_gateway_produce_handler;

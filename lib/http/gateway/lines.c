@@ -1,8 +1,8 @@
 /* See lines.h. */
 #include "http/gateway/lines.h"
 
-#include "node/api/record_json.h"
-#include "node/api/types.h"
+#include "node/dispatch/record_json.h"
+#include "node/dispatch/types.h"
 #include "platform/base/error.h"
 #include "platform/base/json_view.h"
 

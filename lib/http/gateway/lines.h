@@ -3,13 +3,13 @@
 #define CNK_GATEWAY_LINES_H
 
 #include "http/gateway/copies.h"
-#include "node/api/append.h"
+#include "node/dispatch/append.h"
 
 typedef enum cnk_gateway_form {
     CNK_GATEWAY_WHOLE,      /* the body is one value */
     CNK_GATEWAY_TEXT_LINES, /* each line is one */
     CNK_GATEWAY_JSON_LINES, /* likewise, and it must be JSON */
-    CNK_GATEWAY_ENVELOPES   /* each line is an object of the type Envelope (api/types.c) */
+    CNK_GATEWAY_ENVELOPES   /* each line is an object of the type Envelope (dispatch/types.c) */
 } cnk_gateway_form;
 
 typedef struct cnk_gateway_lines {

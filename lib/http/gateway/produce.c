@@ -11,7 +11,7 @@
 #include "http/gateway/replaced.h"
 #include "http/gateway/schedule.h"
 #include "http/gateway/schemas.h"
-#include "node/api/record_json.h"
+#include "node/dispatch/record_json.h"
 #include "platform/base/ascii.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"

@@ -2,7 +2,7 @@
 #ifndef CNK_GATEWAY_PROXY_H
 #define CNK_GATEWAY_PROXY_H
 
-#include "node/api/call.h"
+#include "node/dispatch/call.h"
 
 #define CNK_GATEWAY_PROXY_TYPE "application/vnd.kafka.v2+json"
 

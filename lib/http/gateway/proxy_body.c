@@ -2,7 +2,7 @@
  * value as it is written, so no digit of a number changes. */
 #include "http/gateway/proxy_body.h"
 
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/base64.h"
 #include "platform/base/error.h"
 #include "platform/base/json_view.h"

@@ -2,7 +2,7 @@
 #ifndef CNK_GATEWAY_PROXY_BODY_H
 #define CNK_GATEWAY_PROXY_BODY_H
 
-#include "node/api/append.h"
+#include "node/dispatch/append.h"
 #include "schemas/decode/decode.h"
 
 typedef struct cnk_gateway_proxy_body {

@@ -11,7 +11,7 @@
 
 #include "http/gateway/cursor.h"
 #include "http/gateway/watches.h"
-#include "node/api/call.h"
+#include "node/dispatch/call.h"
 
 enum { CNK_GATEWAY_READ_BYTES = 1 << 20 };         /* of output; the record that exceeds them is the last of a read */
 enum { CNK_GATEWAY_RECORD_BYTES_MAX = 128 << 20 }; /* of one record as JSON */

@@ -1,6 +1,6 @@
 /* See readmit.h. A remembered login costs one HMAC, and a changed password, an expired token or a new key ends it. */
 #include "http/gateway/readmit.h"
-#include "node/api/dispatch.h"
+#include "node/dispatch/dispatch.h"
 
 #include <stdio.h>
 

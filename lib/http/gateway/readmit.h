@@ -2,8 +2,8 @@
 #ifndef CNK_GATEWAY_READMIT_H
 #define CNK_GATEWAY_READMIT_H
 
-#include "node/api/call.h"
-#include "node/api/login.h"
+#include "node/dispatch/call.h"
+#include "node/dispatch/login.h"
 
 typedef struct cnk_gateway_readmission {
     /* given */

@@ -2,7 +2,7 @@
 #ifndef CNK_GATEWAY_SCHEDULE_H
 #define CNK_GATEWAY_SCHEDULE_H
 
-#include "node/api/append.h"
+#include "node/dispatch/append.h"
 
 typedef struct cnk_gateway_schedule {
     int64_t due_ms;     /* 0: the request has neither parameter */

@@ -4,7 +4,7 @@
 #define CNK_GATEWAY_SCHEMAS_H
 
 #include "http/gateway/encoder.h"
-#include "node/api/call.h"
+#include "node/dispatch/call.h"
 #include "schemas/decode/decode.h"
 
 typedef struct cnk_gateway_schema {

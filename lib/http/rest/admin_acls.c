@@ -5,9 +5,9 @@
 
 #include <strings.h>
 
-#include "node/api/access.h"
-#include "node/api/types.h"
-#include "node/manage/tally.h"
+#include "node/dispatch/access.h"
+#include "node/dispatch/types.h"
+#include "node/admin_routes/tally.h"
 #include "platform/base/ascii.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"

@@ -2,7 +2,7 @@
 #include "http/rest/handlers.h"
 
 #include "broker/kafka/instances.h"
-#include "node/api/api.h"
+#include "node/dispatch/api.h"
 #include "platform/base/json_writer.h"
 
 int cnk_rest_clients_get(cnk_http_request *r) {

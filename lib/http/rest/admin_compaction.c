@@ -12,7 +12,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "node/api/missing.h"
+#include "node/dispatch/missing.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 #include "platform/http/text.h"

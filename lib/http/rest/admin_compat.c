@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/api/api.h"
-#include "node/manage/handlers.h"
+#include "node/dispatch/api.h"
+#include "node/admin_routes/handlers.h"
 #include "node/runtime/disk_status.h"
 #include "platform/base/json_unique.h"
 #include "platform/base/json_writer.h"

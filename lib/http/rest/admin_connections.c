@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "node/manage/connections.h"
+#include "node/admin_routes/connections.h"
 #include "node/transport/tool.h"
 #include "node/transport/transport.h"
 #include "platform/base/ascii.h"

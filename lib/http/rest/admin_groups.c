@@ -11,8 +11,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "node/api/access.h"
-#include "node/api/types.h"
+#include "node/dispatch/access.h"
+#include "node/dispatch/types.h"
 #include "platform/http/text.h"
 
 enum { OFFSETS_MAX = 10000 };

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 
 #include "broker/service/queue_survey.h"
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/base64.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"

@@ -7,7 +7,7 @@
  * Owner: shard 0's thread. */
 #include "http/rest/handlers.h"
 
-#include "node/api/api.h"
+#include "node/dispatch/api.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 #include "platform/http/text.h"

@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/api/api.h"
-#include "node/api/missing.h"
+#include "node/dispatch/api.h"
+#include "node/dispatch/missing.h"
 #include "platform/base/error.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/mem.h"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "node/client/description.h"
-#include "node/manage/tally.h"
+#include "node/admin_routes/tally.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
 #include "search/indexer/indexer.h"

@@ -4,8 +4,8 @@
 
 #include <stdio.h>
 
-#include "node/api/access.h"
-#include "node/manage/findings.h"
+#include "node/dispatch/access.h"
+#include "node/admin_routes/findings.h"
 #include "node/runtime/store.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"

@@ -3,7 +3,7 @@
  * Owner: shard 0's thread. */
 #include "http/rest/handlers.h"
 
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 #include "platform/http/text.h"

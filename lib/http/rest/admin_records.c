@@ -5,9 +5,9 @@
  * Owner: shard 0's thread. */
 #include "http/rest/handlers.h"
 
-#include "node/api/append.h"
-#include "node/api/record_json.h"
-#include "node/api/types.h"
+#include "node/dispatch/append.h"
+#include "node/dispatch/record_json.h"
+#include "node/dispatch/types.h"
 #include "platform/base/error.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"

@@ -24,8 +24,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "node/api/access.h"
-#include "node/api/api.h"
+#include "node/dispatch/access.h"
+#include "node/dispatch/api.h"
 #include "node/runtime/guards.h"
 #include "node/runtime/placement.h"
 #include "node/runtime/state.h"

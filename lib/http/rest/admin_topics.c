@@ -8,7 +8,7 @@
  *     GET    /admin/groups            {"groups":[{"group":"billing","state":"Stable","type":"classic"}]}
  *     GET    /admin/groups/{group}    how far it is
  *
- * Answers leave out the topics, groups and options that a user may not describe. api/missing.h has the form of incomplete ones.
+ * Answers leave out the topics, groups and options that a user may not describe. dispatch/missing.h has the form of incomplete ones.
  *
  * Owner: shard 0's thread. */
 #include "http/rest/handlers.h"
@@ -18,14 +18,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/api/access.h"
-#include "node/api/api.h"
-#include "node/api/events.h"
-#include "node/api/missing.h"
+#include "node/dispatch/access.h"
+#include "node/dispatch/api.h"
+#include "node/dispatch/events.h"
+#include "node/dispatch/missing.h"
 #include "node/client/call_groups.h"
 #include "node/client/call_topics.h"
 #include "node/client/description.h"
-#include "node/manage/tally.h"
+#include "node/admin_routes/tally.h"
 #include "node/runtime/caller.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/crc32c.h"

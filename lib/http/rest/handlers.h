@@ -2,7 +2,7 @@
 #ifndef CNK_REST_HANDLERS_H
 #define CNK_REST_HANDLERS_H
 
-#include "node/api/call.h"
+#include "node/dispatch/call.h"
 
 extern const cnk_api_handler cnk_rest_check_get, cnk_rest_connections_get, cnk_rest_admin_may_stop,
     cnk_rest_node_change;

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "http/rest/routes.h"
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/json_writer.h"
 
 #define MISSING                                                                                                        \

@@ -17,7 +17,7 @@
 #include <stdio.h>
 
 #include "http/rest/routes.h"
-#include "node/api/missing.h"
+#include "node/dispatch/missing.h"
 #include "node/runtime/disk_status.h"
 #include "node/telemetry/metrics.h"
 #include "platform/base/json_writer.h"

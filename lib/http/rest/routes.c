@@ -1,4 +1,4 @@
-/* The routes below /admin, but for those of node/manage, links and schemas. A user needs the permission that Kafka's protocol asks for the
+/* The routes below /admin, but for those of node/admin_routes, links and schemas. A user needs the permission that Kafka's protocol asks for the
  * same thing. */
 #include "http/rest/routes.h"
 
@@ -6,7 +6,7 @@
 #include "broker/erase/erase.h"
 #include "broker/schedule/op_schedule.h"
 #include "http/rest/handlers.h"
-#include "node/manage/connection_rows.h"
+#include "node/admin_routes/connection_rows.h"
 #include "platform/http/text.h"
 
 #define CONFIG                                                                                                         \

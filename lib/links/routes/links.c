@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "links/link/commands.h"
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/json_writer.h"
 #include "platform/conf/link_settings.h"
 #include "platform/http/text.h"

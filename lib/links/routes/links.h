@@ -2,7 +2,7 @@
 #ifndef CNK_LINKS_ROUTES_LINKS_H
 #define CNK_LINKS_ROUTES_LINKS_H
 
-#include "node/api/call.h"
+#include "node/dispatch/call.h"
 
 enum { LINKS_STATUS, LINKS_SET, LINKS_REMOVE, LINKS_SKIP, LINKS_RESET, LINKS_PROMOTE }; /* the rows' variants */
 

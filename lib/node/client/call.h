@@ -1,5 +1,5 @@
 /* A call in the process, from its begin until its event is freed: see call.c. Each kind has its file: call_topics.c, call_produce.c,
- * call_fetch.c, node/wiring/call_stats.c. */
+ * call_fetch.c, assembly/wiring/call_stats.c. */
 #ifndef CNK_CLIENT_CALL_H
 #define CNK_CLIENT_CALL_H
 

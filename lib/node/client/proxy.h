@@ -1,12 +1,12 @@
 /* The calls of a node whose broker runs in another process. Each public function hands its arguments to the node's proxy,
- * which node/shared implements. Any thread. */
+ * which assembly/multiprocess implements. Any thread. */
 #ifndef CNK_CLIENT_PROXY_H
 #define CNK_CLIENT_PROXY_H
 
 #include "node/runtime/runtime.h"
 
 /* X(NAME, target, type of its event, arguments, traits). A row's position is its number on the socket, so new rows go to
- * the end. shared/calls.h explains the letters and the traits. */
+ * the end. multiprocess/calls.h explains the letters and the traits. */
 /* clang-format off */
 #define CNK_PROXY_CALLS(X)                                                                     \
     X(TOPIC_CREATE,       NODE,     TOPIC,     "to",     0)                                    \

@@ -2,7 +2,7 @@
 #ifndef CNK_RUNTIME_CALLER_H
 #define CNK_RUNTIME_CALLER_H
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "node/runtime/runtime.h"
 
 enum {

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "broker/auth/users.h"
+#include "platform/auth/users.h"
 #include "replication/cluster/guards.h"
 #include "broker/core/broker.h"
 #include "platform/problem/list.h"

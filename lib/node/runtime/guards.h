@@ -3,7 +3,7 @@
 #ifndef CNK_RUNTIME_GUARDS_H
 #define CNK_RUNTIME_GUARDS_H
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "node/runtime/runtime.h"
 
 typedef struct cnk_guard_gaps {

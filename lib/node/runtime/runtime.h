@@ -1,6 +1,6 @@
 /* The state that all services of a node share: options, I/O, identity, storage, broker and life cycle.
  *
- * lib/node/wiring fills it in before any loop runs. Afterwards shard 0's thread changes it, except where a member is atomic or under `mutex`. */
+ * lib/assembly/wiring fills it in before any loop runs. Afterwards shard 0's thread changes it, except where a member is atomic or under `mutex`. */
 #ifndef CNK_RUNTIME_RUNTIME_H
 #define CNK_RUNTIME_RUNTIME_H
 
@@ -26,7 +26,7 @@
 
 typedef struct cnk_runtime cnk_runtime;
 
-/* The states; node/wiring/node.c draws them. */
+/* The states; assembly/wiring/node.c draws them. */
 enum { CNK_RUNTIME_NEW, CNK_RUNTIME_OPENING, CNK_RUNTIME_READY, CNK_RUNTIME_STOPPING, CNK_RUNTIME_STOPPED };
 
 #define CNK_RUNTIME_HOLDER (UINT64_C(1) << 32)

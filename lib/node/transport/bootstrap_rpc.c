@@ -1,7 +1,7 @@
 /* See bootstrap_rpc.h. */
 #include "node/transport/bootstrap_rpc.h"
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "node/transport/peer_security.h"
 #include "node/transport/transport.h"
 #include "platform/base/mem.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "broker/oauth/oauth.h"
 #include "node/runtime/audit.h"
 #include "node/runtime/state.h"

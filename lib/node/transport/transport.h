@@ -2,7 +2,7 @@
 #ifndef CNK_TRANSPORT_TRANSPORT_H
 #define CNK_TRANSPORT_TRANSPORT_H
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "broker/kafka/conn.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/map.h"

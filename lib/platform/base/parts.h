@@ -1,4 +1,4 @@
-/* The parts that `configure` can leave out. lib/node/absent stands in for them. Any thread. */
+/* The parts that `configure` can leave out. lib/assembly/stubs stands in for them. Any thread. */
 #ifndef CNK_BASE_PARTS_H
 #define CNK_BASE_PARTS_H
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "platform/base/mem.h"
 #include "platform/codec/codec.h"
 #include "platform/http/exchange.h"

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "platform/base/mem.h"
 #include "platform/base/put.h"
 #include "platform/http/body.h"

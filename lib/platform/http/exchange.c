@@ -6,7 +6,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "platform/base/assert.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/mem.h"

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/base/text_file.h"

@@ -6,7 +6,7 @@
 #ifndef CNK_CLUSTER_PROOF_H
 #define CNK_CLUSTER_PROOF_H
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "platform/base/bytes.h"
 #include "platform/base/uuid.h"
 

@@ -16,7 +16,7 @@
 
 #include <chronik/io.h>
 
-#include "broker/auth/auth.h"
+#include "platform/auth/auth.h"
 #include "platform/base/metric.h"
 #include "platform/base/uuid.h"
 #include "platform/base/warnings.h"

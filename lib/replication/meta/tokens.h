@@ -3,7 +3,7 @@
 #ifndef CNK_META_TOKENS_H
 #define CNK_META_TOKENS_H
 
-#include "broker/auth/delegation.h"
+#include "platform/auth/delegation.h"
 #include "replication/meta/meta.h"
 
 #define CNK_META_TOKENS_LEVEL 4 /* of the feature `security` */

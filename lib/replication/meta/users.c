@@ -14,7 +14,7 @@
  * An image holds all credentials in one array, which images share that have the same. */
 #include "replication/meta/users.h"
 
-#include "broker/auth/users.h"
+#include "platform/auth/users.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "platform/base/siphash.h"

@@ -4,12 +4,12 @@
  *     look the schema up ─► a job parses it and encodes ─► the answer
  *
  * Owner: shard 0's thread; the job has the call's body while it runs. */
-#include "node/api/call.h"
+#include "node/dispatch/call.h"
 #include "schemas/routes/routes.h"
 
 #include <stdio.h>
 
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/base64.h"
 #include "platform/base/error.h"
 #include "platform/base/json_writer.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "broker/core/broker.h"
-#include "node/api/access.h"
+#include "node/dispatch/access.h"
 #include "platform/http/text.h"
 #include "schemas/registry/call.h"
 

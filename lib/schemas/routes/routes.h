@@ -2,7 +2,7 @@
 #ifndef CNK_SCHEMAS_ROUTES_ROUTES_H
 #define CNK_SCHEMAS_ROUTES_ROUTES_H
 
-#include "node/api/call.h"
+#include "node/dispatch/call.h"
 #include "schemas/registry/call.h"
 
 #define CNK_SCHEMAS_MEDIA_TYPE "application/vnd.schemaregistry.v1+json"

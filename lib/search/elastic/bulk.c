@@ -10,8 +10,8 @@
 #include <stdlib.h>
 
 #include "broker/core/broker.h"
-#include "node/api/api.h"
-#include "node/api/append.h"
+#include "node/dispatch/api.h"
+#include "node/dispatch/append.h"
 #include "node/runtime/state.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"

@@ -15,8 +15,8 @@
 
 #include <chronik/node.h>
 
-#include "node/api/access.h"
-#include "node/api/api.h"
+#include "node/dispatch/access.h"
+#include "node/dispatch/api.h"
 #include "node/runtime/disk_status.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"

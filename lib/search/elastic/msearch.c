@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/api/access.h"
-#include "node/api/api.h"
+#include "node/dispatch/access.h"
+#include "node/dispatch/api.h"
 #include "platform/base/error.h"
 #include "platform/base/json_unique.h"
 #include "platform/base/json_writer.h"

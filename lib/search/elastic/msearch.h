@@ -2,7 +2,7 @@
 #ifndef CNK_ELASTIC_MSEARCH_H
 #define CNK_ELASTIC_MSEARCH_H
 
-#include "node/api/api.h"
+#include "node/dispatch/api.h"
 #include "platform/http/server.h"
 #include "search/query/query.h"
 

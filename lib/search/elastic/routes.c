@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "node/api/dispatch.h"
+#include "node/dispatch/dispatch.h"
 #include "platform/http/text.h"
 #include "search/elastic/shape.h"
 #include "search/query/hits.h"

@@ -2,7 +2,7 @@
 #ifndef CNK_ELASTIC_ROUTES_H
 #define CNK_ELASTIC_ROUTES_H
 
-#include "node/api/call.h"
+#include "node/dispatch/call.h"
 
 /* The variants of cnk_elastic_write_handler. */
 enum { ELASTIC_INDEX_PUT, ELASTIC_INDEX_DELETE, ELASTIC_MAPPING_PUT, ELASTIC_DOCUMENT_PUT, ELASTIC_DOCUMENT_DELETE };

@@ -13,10 +13,10 @@
 
 #include <chronik/admin.h>
 
-#include "node/api/access.h"
-#include "node/api/api.h"
-#include "node/api/host_request.h"
-#include "node/api/quota.h"
+#include "node/dispatch/access.h"
+#include "node/dispatch/api.h"
+#include "node/dispatch/host_request.h"
+#include "node/dispatch/quota.h"
 #include "node/runtime/caller.h"
 #include "platform/http/server.h"
 #include "platform/http/text.h"

@@ -19,11 +19,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/api/access.h"
-#include "node/api/api.h"
-#include "node/api/append.h"
-#include "node/api/events.h"
-#include "node/api/record_json.h"
+#include "node/dispatch/access.h"
+#include "node/dispatch/api.h"
+#include "node/dispatch/append.h"
+#include "node/dispatch/events.h"
+#include "node/dispatch/record_json.h"
 #include "node/client/call_topics.h"
 #include "node/runtime/caller.h"
 #include "node/runtime/runtime.h"

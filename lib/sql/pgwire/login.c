@@ -1,4 +1,4 @@
-/* The client becomes a request that api/access.c and api/login.c judge, so both doors admit the same users. Only SCRAM's
+/* The client becomes a request that dispatch/access.c and dispatch/login.c judge, so both doors admit the same users. Only SCRAM's
  * exchange happens here.
  *
  * The question for a password never depends on whether its user exists. A request to /_sql logs in each time, so a session's
@@ -8,8 +8,8 @@
 
 #include <stdio.h>
 
-#include "node/api/access.h"
-#include "node/api/share.h"
+#include "node/dispatch/access.h"
+#include "node/dispatch/share.h"
 #include "node/transport/listener_security.h"
 #include "platform/base/ascii.h"
 #include "platform/base/base64.h"
@@ -158,7 +158,7 @@ static void conclude(pgwire_connection *c) {
     }
 }
 
-/* api/login.c is in the middle of its list, so the connection goes on in a later turn of the loop. */
+/* dispatch/login.c is in the middle of its list, so the connection goes on in a later turn of the loop. */
 static void on_checked(api_login *check) {
     pgwire_connection *c = CNK_CONTAINER(check, pgwire_connection, login.check);
     const chronik_loop *loop = cnk_pgwire_loop(c);

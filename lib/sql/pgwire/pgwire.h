@@ -2,7 +2,7 @@
 #ifndef CNK_PGWIRE_PGWIRE_H
 #define CNK_PGWIRE_PGWIRE_H
 
-#include "node/api/api.h"
+#include "node/dispatch/api.h"
 
 typedef struct cnk_pgwire {
     cnk_api *rest;      /* has the logins, the executor and the transport */

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "node/api/quota.h"
+#include "node/dispatch/quota.h"
 #include "node/runtime/guards.h"
 #include "sql/executor/snapshot.h"
 #include "sql/pgwire/copy.h"

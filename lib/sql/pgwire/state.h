@@ -2,7 +2,7 @@
 #ifndef CNK_PGWIRE_STATE_H
 #define CNK_PGWIRE_STATE_H
 
-#include "node/api/login.h"
+#include "node/dispatch/login.h"
 #include "platform/net/socket.h"
 #include "sql/pgwire/pgwire.h"
 #include "sql/pgwire/settings.h"
@@ -14,7 +14,7 @@ typedef enum pgwire_phase {
     PGWIRE_SHAKING,  /* TLS begins once the consent has left */
     PGWIRE_PASSWORD, /* the client has been asked for it */
     PGWIRE_SCRAM,
-    PGWIRE_CHECKING, /* api/login.c has the password or the token */
+    PGWIRE_CHECKING, /* dispatch/login.c has the password or the token */
     PGWIRE_CHECKED,
     PGWIRE_DELAYING, /* a wrong proof is answered late */
     PGWIRE_READY,
@@ -29,7 +29,7 @@ typedef enum pgwire_outcome {
 
 typedef struct pgwire_login {
     char user[CNK_USER_BYTES_MAX + 1];
-    cnk_http_request request; /* stands for the client before api/access.c */
+    cnk_http_request request; /* stands for the client before dispatch/access.c */
     char *head;               /* of that request, with a key or a token; NULL: it has none */
     api_login check;          /* has the principal */
     cnk_sasl *scram;          /* during the exchange */

@@ -2,7 +2,7 @@
 #ifndef CNK_SQL_ROUTES_HOST_CURSOR_H
 #define CNK_SQL_ROUTES_HOST_CURSOR_H
 
-#include "node/api/api.h"
+#include "node/dispatch/api.h"
 
 /* Returns whether the request is a cursor's. The route then answers 204, and the cursor goes on by itself. */
 bool cnk_rest_host_cursor_claim(const cnk_http_request *request);

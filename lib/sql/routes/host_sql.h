@@ -4,7 +4,7 @@
 
 #include <chronik/sql.h>
 
-#include "node/api/host_request.h"
+#include "node/dispatch/host_request.h"
 #include "sql/executor/answer.h"
 #include "sql/routes/sql_request.h"
 

@@ -2,7 +2,7 @@
 #ifndef CNK_SQL_ROUTES_ROUTES_H
 #define CNK_SQL_ROUTES_ROUTES_H
 
-#include "node/api/route.h"
+#include "node/dispatch/route.h"
 
 enum {
     SQL_ROUTE_RUN,

@@ -8,13 +8,13 @@
  *
  * Owner: shard 0's thread. During an execution the query thread reads `request` and `table`, and owns `answer` and `body`.
  * A call outlives its client, so it borrows nothing from it. */
-#include "node/api/share.h"
+#include "node/dispatch/share.h"
 #include "sql/routes/routes.h"
 
 #include <stdio.h>
 
-#include "node/api/access.h"
-#include "node/api/quota.h"
+#include "node/dispatch/access.h"
+#include "node/dispatch/quota.h"
 #include "platform/base/error.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"

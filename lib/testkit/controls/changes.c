@@ -1,7 +1,7 @@
 /* See changes.h. This is the only file that sets `by_test`. */
 #include "testkit/controls/changes.h"
 
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/json_writer.h"
 #include "testkit/controls/survey.h"
 

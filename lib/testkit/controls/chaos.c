@@ -18,7 +18,7 @@
 #include "broker/protocol/errors.h"
 #include "broker/protocol/messages.h"
 #include "broker/service/task.h"
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "node/client/consumer_protocol.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/rng.h"

@@ -2,7 +2,7 @@
 #include "testkit/controls/control.h"
 
 #include "broker/service/metadata.h"
-#include "node/api/origin.h"
+#include "node/dispatch/origin.h"
 #include "platform/http/text.h"
 
 static void answer_roll_call(testkit_job *job) { cnk_testkit_job_end(job, 0); }

@@ -1,7 +1,7 @@
 /* See evidence.h. */
 #include "testkit/controls/evidence.h"
 
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "node/runtime/state.h"
 #include "platform/base/assert.h"
 #include "platform/base/json_writer.h"

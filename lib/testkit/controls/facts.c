@@ -3,7 +3,7 @@
 
 #include <chronik/error.h>
 
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/mem.h"
 

@@ -1,7 +1,7 @@
 /* The controls fault, faults, clear, verify and chaos. Every node keeps a copy of each rule, and counts for itself. */
 #include "testkit/controls/fault_controls.h"
 
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 #include "platform/http/text.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/protocol/messages.h"
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/json_writer.h"
 #include "testkit/controls/chaos.h"
 #include "testkit/controls/evidence.h"

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "node/api/origin.h"
+#include "node/dispatch/origin.h"
 #include "node/datadir/test_mark.h"
 #include "node/transport/transport.h"
 #include "platform/base/error.h"

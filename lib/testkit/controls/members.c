@@ -1,6 +1,6 @@
 /* POST /_test/rebalance and /_test/evict. Both first survey the group, so that a test hears why it cannot be changed. The thread of the
  * only shard. */
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
 #include "testkit/controls/changes.h"

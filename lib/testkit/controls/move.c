@@ -2,7 +2,7 @@
  * the leadership would return otherwise. The thread of the only shard. */
 #include "broker/service/leader.h"
 #include "broker/service/metadata.h"
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
 #include "testkit/controls/control.h"

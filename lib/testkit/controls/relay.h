@@ -3,7 +3,7 @@
 #ifndef CNK_CONTROLS_RELAY_H
 #define CNK_CONTROLS_RELAY_H
 
-#include "node/api/call.h"
+#include "node/dispatch/call.h"
 #include "replication/cluster/cluster.h"
 #include "testkit/controls/kit.h"
 

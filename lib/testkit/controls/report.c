@@ -6,7 +6,7 @@
  *
  * It reads as a consumer with read_committed does. A topic's distinct records are held in the call's arena, which limits
  * them. */
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 #include "platform/http/text.h"

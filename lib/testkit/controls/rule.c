@@ -3,7 +3,7 @@
 
 #include "broker/protocol/errors.h"
 #include "broker/protocol/messages.h"
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/error.h"
 #include "platform/base/json_writer.h"
 #include "testkit/controls/names.h"

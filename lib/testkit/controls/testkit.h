@@ -2,7 +2,7 @@
 #ifndef CNK_CONTROLS_TESTKIT_H
 #define CNK_CONTROLS_TESTKIT_H
 
-#include "node/api/route.h"
+#include "node/dispatch/route.h"
 
 typedef struct cnk_testkit cnk_testkit;
 

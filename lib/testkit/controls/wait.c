@@ -3,7 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "node/api/types.h"
+#include "node/dispatch/types.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
 #include "testkit/controls/survey.h"
