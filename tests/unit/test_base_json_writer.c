@@ -1,4 +1,4 @@
-/* The JSON writer: commas, values, fragments, streaming and errors. */
+/* The JSON writer: commas, values, fragments and errors. */
 #include <check.h>
 #include <stdio.h>
 
@@ -18,48 +18,29 @@ static void expect(const char *json) {
 
 static const char sample[] = "{\"a\":[{},[],1,\n\"[\",\n{\"b\":null}],\"c\":\":\",\"d\":true}\n";
 
-/* Calls `between` behind each step. */
-static void write_sample(cnk_writer *to, void (*between)(cnk_writer *)) {
-    cnk_json_object(to, NULL), between(to);
-    cnk_json_array(to, "a"), between(to);
-    cnk_json_object(to, NULL), between(to);
-    cnk_json_object_end(to), between(to);
-    cnk_json_array(to, NULL), between(to);
-    cnk_json_array_end(to), between(to);
-    cnk_json_int(to, NULL, 1), between(to);
-    cnk_json_line(to), between(to);
-    cnk_json_string(to, NULL, "["), between(to);
-    cnk_json_line(to), between(to);
-    cnk_json_object(to, NULL), between(to);
-    cnk_json_null(to, "b"), between(to);
-    cnk_json_object_end(to), between(to);
-    cnk_json_array_end(to), between(to);
-    cnk_json_key(to, "c"), between(to);
-    cnk_json_string(to, NULL, ":"), between(to);
-    cnk_json_bool(to, "d", true), between(to);
-    cnk_json_finish(to), between(to);
-}
-
-static void hold(cnk_writer *from) { (void)from; }
-
-static void send_ready(cnk_writer *from) {
-    cnk_write_bytes(w, from->data, cnk_json_ready(from));
-    cnk_json_drain(from);
-    ck_assert_uint_le(from->len, 1);
+static void write_sample(cnk_writer *to) {
+    cnk_json_object(to, NULL);
+    cnk_json_array(to, "a");
+    cnk_json_object(to, NULL);
+    cnk_json_object_end(to);
+    cnk_json_array(to, NULL);
+    cnk_json_array_end(to);
+    cnk_json_int(to, NULL, 1);
+    cnk_json_line(to);
+    cnk_json_string(to, NULL, "[");
+    cnk_json_line(to);
+    cnk_json_object(to, NULL);
+    cnk_json_null(to, "b");
+    cnk_json_object_end(to);
+    cnk_json_array_end(to);
+    cnk_json_key(to, "c");
+    cnk_json_string(to, NULL, ":");
+    cnk_json_bool(to, "d", true);
+    cnk_json_finish(to);
 }
 
 START_TEST(commas_stand_between_members_and_elements) {
-    write_sample(w, hold);
-    expect(sample);
-}
-END_TEST
-
-START_TEST(a_stream_gives_the_same_bytes) {
-    uint8_t room[12];
-    cnk_writer piece;
-    cnk_writer_fixed(&piece, room, sizeof room);
-    write_sample(&piece, send_ready);
-    ck_assert_uint_eq(piece.len, 0);
+    write_sample(w);
     expect(sample);
 }
 END_TEST
@@ -68,7 +49,7 @@ START_TEST(a_full_writer_keeps_its_error_and_its_bounds) {
     for (size_t limit = 1; limit < sizeof sample - 1; limit++) {
         cnk_writer small;
         cnk_writer_growing(&small, limit);
-        write_sample(&small, hold);
+        write_sample(&small);
         ck_assert_int_eq(small.error, CHRONIK_ETOOLARGE);
         ck_assert_mem_eq(small.data, sample, small.len);
         cnk_writer_free(&small);
@@ -137,7 +118,6 @@ int main(void) {
     tcase_set_timeout(t, 0);
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, commas_stand_between_members_and_elements);
-    tcase_add_test(t, a_stream_gives_the_same_bytes);
     tcase_add_test(t, a_full_writer_keeps_its_error_and_its_bounds);
     tcase_add_test(t, numbers_reach_their_limits);
     tcase_add_test(t, texts_and_foreign_names_are_escaped);

@@ -14,7 +14,6 @@
 #include "platform/base/assert.h"
 
 #define SNAPSHOT_MAGIC UINT32_C(0x524f4343)
-#define SNAPSHOT_HEAD 16u
 
 void cnk_coord_save(cnk_coord_saver *saver, const cnk_writer *key, const uint8_t *value, size_t value_len,
                     int64_t offset, int64_t producer_id) {

@@ -84,6 +84,8 @@ void cnk_broker_free(cnk_broker *broker);
 size_t cnk_broker_shard_count(const cnk_broker *broker);                 /* any thread */
 cnk_shard *cnk_broker_shard(cnk_broker *broker, size_t i);               /* any thread */
 const cnk_broker_options *cnk_broker_settings(const cnk_broker *broker); /* any thread; a copy that lives as long */
+/* Copies the shard's counters, which may be a little stale. Any thread. */
+void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret_stats);
 /* Returns the Unix time of the oldest idempotency keys that still count. A jump of the clock does not move it. */
 int64_t cnk_broker_keys_kept_since_ms(cnk_shard *shard);
 /* Returns the time from which the delay of a scheduled record counts (Y16). */

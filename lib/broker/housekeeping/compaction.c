@@ -54,7 +54,6 @@
 #define FAILED_MS 60000      /* until a partition that could not be compacted is looked at again */
 #define YOUNG_MS_MAX 3600000 /* likewise where all that is left was too young */
 #define HOUR_MS INT64_C(3600000)
-#define SHARE_OF_MEMORY 16u
 
 struct cnk_compactor {
     cnk_shard *shard;

@@ -10,7 +10,7 @@
  * Memory. Bytes are received straight into memory of ours: a chunk that all connections of the shard share, whose whole
  * frames are handled where they lie, or a buffer of the frame's own where it is large, reserved from a budget before
  * its body is read (T5). A request that still needs the bytes after it has begun pins the chunk, and the shard goes on
- * with another one. The owner of bytes that lie elsewhere hands them to cnk_kafka_conn_recv, which copies.
+ * with another one.
  *
  * Order (T3). One request runs at a time, but consecutive Produce requests overlap; answers leave in the order of the
  * requests. While a request waits, bytes are still taken, up to a limit, so that the peer's close is noticed. A Fetch that waits
@@ -235,9 +235,6 @@ bool cnk_kafka_conn_refused(const cnk_kafka_conn *conn, char *text, size_t size)
 bool cnk_kafka_conn_recv_space(cnk_kafka_conn *conn, void **ret_space, size_t *ret_len);
 /* So many bytes (0 is fine) were put there. Handles all the frames that are whole. */
 void cnk_kafka_conn_recv_added(cnk_kafka_conn *conn, size_t len);
-
-/* The same for bytes that lie elsewhere: copies, and returns how many were taken; fewer than `len` is back-pressure. */
-size_t cnk_kafka_conn_recv(cnk_kafka_conn *conn, const void *data, size_t len);
 
 /* The bytes to send next, at most `max` pieces; the memory is valid until they are reported sent. Returns the number of
  * pieces, 0: nothing to send now. */

@@ -661,14 +661,3 @@ void cnk_kafka_conn_recv_added(cnk_kafka_conn *conn, size_t len) {
     if (c->must_close) cnk_kafka_receive_drop(c);
     c->calls--;
 }
-
-size_t cnk_kafka_conn_recv(cnk_kafka_conn *conn, const void *data, size_t len) {
-    size_t done = 0, room;
-    void *space;
-    while (done < len && cnk_kafka_conn_recv_space(conn, &space, &room)) {
-        const size_t n = take(space, room, (const uint8_t *)data + done, len - done);
-        cnk_kafka_conn_recv_added(conn, n);
-        done += n;
-    }
-    return done;
-}

@@ -108,8 +108,6 @@ void cnk_kclient_config_free(cnk_kclient_config *c) {
     cnk_free(c);
 }
 
-const char *cnk_kclient_config_servers(const cnk_kclient_config *c) { return c->values[CNK_KCLIENT_SERVERS]; }
-
 const char *cnk_kclient_config_ignored(const cnk_kclient_config *c) { return c->ignored ? c->ignored : ""; }
 
 bool cnk_kclient_config_logs_in(const cnk_kclient_config *c) {

@@ -28,8 +28,6 @@ void cnk_kclient_config_token_source(cnk_kclient_config *config, const char *(*t
 /* Checks the properties together, and reads the certificates. It blocks. EINVAL with the remedy, ENOMEM, errors of files. */
 int cnk_kclient_config_finish(cnk_kclient_config *config, chronik_error *err);
 
-/* Returns bootstrap.servers as it was given. */
-const char *cnk_kclient_config_servers(const cnk_kclient_config *config);
 /* Returns whether the client proves who it is, by SASL or with a certificate. */
 bool cnk_kclient_config_logs_in(const cnk_kclient_config *config);
 

@@ -154,4 +154,8 @@ int cnk_broker_watch(cnk_shard *shard, cnk_leader_watch *watch, const cnk_fetch_
 /* Cancels the watch. True: the watch is idle, and `done` is not called. False: `done` follows soon. */
 bool cnk_broker_watch_cancel(cnk_leader_watch *watch);
 
+/* Notes, on the shard's thread, that much memory has been freed, here or by somebody else in the process. After five
+ * seconds without traffic the allocator gives it back to the system. */
+void cnk_shard_memory_freed(cnk_shard *shard);
+
 #endif

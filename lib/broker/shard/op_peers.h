@@ -11,11 +11,6 @@ struct cnk_meta_node;
 
 /* Returns whether the node is up. This node always is. */
 bool cnk_broker_node_up(const cnk_broker *broker, int32_t node);
-/* Returns whether clients are told of the node. They drop their connections to a node that is not listed, so a short
- * break between nodes does not count. */
-bool cnk_broker_node_listed(const cnk_broker *broker, int32_t node);
-/* Returns whether the node's process is known to be gone. */
-bool cnk_broker_node_ended(const cnk_broker *broker, int32_t node);
 /* Returns the node's newest record in this node's metadata, committed or not, or NULL. */
 const struct cnk_meta_node *cnk_broker_node_newest(const cnk_broker *broker, int32_t node);
 /* Returns the node that leads the metadata, or -1 if none is known and up. A single node returns its own id. */
@@ -77,9 +72,10 @@ bool cnk_shard_node_serves(const cnk_shard *shard, int32_t node);
 bool cnk_broker_node_serves(const cnk_broker *broker, int32_t node);
 /* Returns whether the node is another one than this, is up, and accepts no clients yet. */
 bool cnk_broker_peer_is_starting(const cnk_broker *broker, int32_t node);
-/* Answers like cnk_broker_node_listed, on any shard. */
+/* Returns whether clients are told of the node. They drop their connections to a node that is not listed, so a short
+ * break between nodes does not count. */
 bool cnk_shard_node_listed(const cnk_shard *shard, int32_t node);
-/* Answers like cnk_broker_node_ended, on any shard. */
+/* Returns whether the node's process is known to be gone. */
 bool cnk_shard_node_ended(const cnk_shard *shard, int32_t node);
 /* Returns whether the node, which may be this one, stops in order or has stopped so. */
 bool cnk_shard_node_stops(const cnk_shard *shard, int32_t node);

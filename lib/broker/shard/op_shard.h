@@ -18,9 +18,6 @@ cnk_broker *cnk_shard_broker(const cnk_shard *shard);
 cnk_wal_port *cnk_shard_port(const cnk_shard *shard);
 /* Returns the stages at the end of the shard's turn (replica/stages.h). They live until the broker is freed. */
 struct cnk_stages *cnk_shard_stages(const cnk_shard *shard);
-/* Notes, on the shard's thread, that much memory has been freed, here or by somebody else in the process. After five
- * seconds without traffic the allocator gives it back to the system. */
-void cnk_shard_memory_freed(cnk_shard *shard);
 
 /* Returns the time of the shard's loop. */
 uint64_t cnk_shard_now_ns(const cnk_shard *shard);
@@ -113,8 +110,6 @@ typedef struct cnk_shard_stats {
     cnk_latency_counts produce_latency, fetch_latency; /* from an operation's start until it is done */
 } cnk_shard_stats;
 
-/* Copies the shard's counters, which may be a little stale. Any thread. */
-void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret_stats);
 /* Raises that a record was refused for its timestamp. `topic` may be NULL. */
 void cnk_shard_problem_timestamp(cnk_shard *shard, const cnk_meta_topic *topic) __attribute__((cold));
 

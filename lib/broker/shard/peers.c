@@ -39,8 +39,6 @@ bool cnk_shard_node_stops(const cnk_shard *shard, int32_t node) {
 cnk_cluster *cnk_broker_cluster(const cnk_broker *broker) { return cnk_shard_cluster(broker->shards); }
 bool cnk_broker_node_up(const cnk_broker *broker, int32_t node) { return cnk_shard_node_up(broker->shards, node); }
 bool cnk_broker_node_serves(const cnk_broker *b, int32_t node) { return cnk_shard_node_serves(b->shards, node); }
-bool cnk_broker_node_listed(const cnk_broker *b, int32_t node) { return cnk_shard_node_listed(b->shards, node); }
-bool cnk_broker_node_ended(const cnk_broker *b, int32_t node) { return cnk_shard_node_ended(b->shards, node); }
 
 const cnk_meta_node *cnk_broker_node_newest(const cnk_broker *b, int32_t node) {
     const cnk_meta_node *newest = cnk_meta_node_find(cnk_meta_image_head(cnk_publisher_meta(b->publisher)), node);

@@ -114,13 +114,6 @@ static int fill(client_call *call, const chronik_record *records, size_t record_
     return rc;
 }
 
-int cnk_client_keyed_new(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
-                         size_t record_count, chronik_queue *queue, void *opaque, client_call **ret_call) {
-    client_call *call;
-    const int rc = cnk_call_new(node, CHRONIK_EVENT_PRODUCED, topic, partition, queue, opaque, &call);
-    return rc ? rc : fill(call, records, record_count, ret_call);
-}
-
 int cnk_client_keyed_admit(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
                            size_t record_count, chronik_queue *queue, void *opaque, client_call **ret_call) {
     client_call *call;

@@ -10,11 +10,8 @@
 int cnk_client_produce_keyed(chronik_node *node, const cnk_context *user, const char *topic,
                              const chronik_record *records, size_t record_count, chronik_queue *queue, void *opaque);
 
-/* Makes such a call without sending it, and copies the records. A partition other than -1 gets all of them. */
-int cnk_client_keyed_new(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
-                         size_t record_count, chronik_queue *queue, void *opaque, client_call **ret_call);
-/* Makes the call like cnk_client_keyed_new, for the host's own records: they count as CHRONIK_ROOM_RECORDS, so it may
- * wait. */
+/* Makes such a call without sending it, and copies the records. A partition other than -1 gets all of them.
+ * They count as CHRONIK_ROOM_RECORDS, so it may wait. */
 int cnk_client_keyed_admit(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
                            size_t record_count, chronik_queue *queue, void *opaque, client_call **ret_call);
 /* Sends the call like cnk_call_send. Its shard then splits, produces and answers it. */

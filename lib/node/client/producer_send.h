@@ -4,7 +4,7 @@
 
 #include "node/client/producer.h"
 
-/* The first step of a call from cnk_client_keyed_new. */
+/* The first step of a call from cnk_client_keyed_admit. */
 void cnk_client_producer_send(chronik_producer *p);
 /* Returns the name of a topic that was deleted with records of the transaction, or NULL. It is valid until the transaction ends. */
 const char *cnk_client_producer_deleted_topic(const chronik_producer *p);

@@ -119,11 +119,3 @@ void cnk_json_message(cnk_writer *w, const char *name, const char *string) {
     cnk_json_string(w, name, string);
     cnk_json_finish(w);
 }
-
-size_t cnk_json_ready(const cnk_writer *w) { return w->len - needs_comma(w); }
-
-void cnk_json_drain(cnk_writer *w) {
-    const bool keeps = needs_comma(w);
-    if (keeps) w->data[0] = w->data[w->len - 1];
-    w->len = keeps;
-}

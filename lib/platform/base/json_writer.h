@@ -62,10 +62,4 @@ void cnk_json_key_text(cnk_writer *w, cnk_text name);
 /* Writes a whole line with an object of one string, such as {"error":"…"}. */
 void cnk_json_message(cnk_writer *w, const char *name, const char *string);
 
-/* Returns how many bytes a streamed answer may send. The last byte stays behind if a comma depends on it. Behind a
- * newline, as after cnk_json_finish, all bytes are ready. */
-size_t cnk_json_ready(const cnk_writer *w);
-/* Drops the bytes that cnk_json_ready counts, once they are sent. The caller can then write on. */
-void cnk_json_drain(cnk_writer *w);
-
 #endif

@@ -203,7 +203,6 @@ int64_t cnk_pack_writer_flush(cnk_pack_writer *w, size_t bytes_max, chronik_erro
 /* Writes what remains (rows, directory, trailer). In steps: EAGAIN means call again. Then the file is to be synced. */
 int cnk_pack_writer_finish(cnk_pack_writer *w, size_t bytes_max, chronik_error *err);
 int cnk_pack_writer_sync(cnk_pack_writer *w, chronik_error *err); /* once; a failure is final */
-uint64_t cnk_pack_writer_file_bytes(const cnk_pack_writer *w);
 uint64_t cnk_pack_writer_stream_at(const cnk_pack_writer *w,
                                    uint64_t dst); /* whose payload goes there; before finish */
 

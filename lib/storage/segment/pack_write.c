@@ -135,8 +135,6 @@ void cnk_pack_writer_free(cnk_pack_writer *w) {
     cnk_free(w);
 }
 
-uint64_t cnk_pack_writer_file_bytes(const cnk_pack_writer *w) { return w->l.file_bytes; }
-
 uint64_t cnk_pack_writer_stream_at(const cnk_pack_writer *w, uint64_t dst) {
     for (size_t i = w->l.section_count; i-- > 0;)
         if (dst >= w->l.sections[i].pos) return w->l.sections[i].stream;
