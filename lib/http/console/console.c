@@ -10,13 +10,11 @@
 #include <string.h>
 #include <strings.h>
 
-#include "http/console/group.h"
-#include "http/console/groups.h"
+#include "http/console/pages.h"
 #include "http/console/lag.h"
 #include "http/console/rights.h"
 #include "http/console/routes.h"
 #include "http/console/sampler.h"
-#include "http/console/topics.h"
 #include "node/dispatch/access.h"
 #include "node/dispatch/api.h"
 #include "node/runtime/runtime.h"

@@ -14,7 +14,7 @@
  *     DESCRIBE ─► service/lag_survey.h ─► where their newest messages begin
  *
  * Owner: shard 0's thread. */
-#include "http/console/group.h"
+#include "http/console/pages.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -11,14 +11,13 @@
  *     LIST of each partition ─► each group's commits ─► DESCRIBE, for the members ─► the partitions' ends
  *
  * Owner: shard 0's thread. */
-#include "http/console/groups.h"
 
 #include <stdlib.h>
 
 #include "broker/core/broker.h"
 #include "http/console/console.h"
 #include "http/console/gaps.h"
-#include "http/console/group.h"
+#include "http/console/pages.h"
 #include "http/console/history.h"
 #include "node/runtime/caller.h"
 #include "platform/base/json_writer.h"

@@ -1,5 +1,5 @@
-/* See identity.h. */
-#include "http/console/identity.h"
+/* See pages.h. */
+#include "http/console/pages.h"
 
 #include "node/admin_routes/tally.h"
 #include "platform/base/json_writer.h"

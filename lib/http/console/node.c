@@ -7,10 +7,9 @@
  * Without DESCRIBE on the cluster, damaged and disk are null, and nodes is empty. limits: see rights.h.
  *
  * Owner: shard 0's thread. */
-#include "http/console/node.h"
 
 #include "http/console/rights.h"
-#include "http/console/topics.h"
+#include "http/console/pages.h"
 #include "node/dispatch/access.h"
 #include "node/dispatch/api.h"
 #include "node/dispatch/session.h"

@@ -1,8 +1,7 @@
 /* The routes of the page's files and data. The handlers leave out what the user may not describe. */
 #include "http/console/routes.h"
 
-#include "http/console/identity.h"
-#include "http/console/node.h"
+#include "http/console/pages.h"
 #include "platform/http/accept.h"
 #include "platform/http/text.h"
 

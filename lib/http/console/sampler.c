@@ -2,8 +2,7 @@
 #include "http/console/sampler.h"
 
 #include "http/console/gaps.h"
-#include "http/console/groups.h"
-#include "http/console/topics.h"
+#include "http/console/pages.h"
 #include "platform/base/json_writer.h"
 #include "platform/io/system.h"
 

@@ -8,7 +8,7 @@
  * Topics with messages of the last hour come first, the fullest ones before the others.
  *
  * Owner: shard 0's thread. */
-#include "http/console/topics.h"
+#include "http/console/pages.h"
 
 #include <stdlib.h>
 

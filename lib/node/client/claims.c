@@ -5,7 +5,7 @@
 #include "node/client/consumer.h"
 #include "node/client/worker_lease.h"
 #include "node/client/worker_source.h"
-#include "node/client/worker_turn.h"
+#include "node/client/worker.h"
 #include "platform/base/error.h"
 
 typedef struct claim_search {

@@ -8,11 +8,9 @@
 
 #include "node/client/call.h"
 #include "node/client/client.h"
-#include "node/client/consumer_member.h"
-#include "node/client/consumer_poll.h"
-#include "node/client/consumer_remote.h"
+#include "node/client/consumer_parts.h"
 #include "node/client/proxy.h"
-#include "node/client/worker_turn.h"
+#include "node/client/worker.h"
 #include "node/runtime/runtime.h"
 #include "node/runtime/state.h"
 #include "platform/base/error.h"

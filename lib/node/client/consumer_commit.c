@@ -2,16 +2,15 @@
  * the consumer's shard.
  *
  * In a cluster a commit may be repeated. So they go one at a time, or an old one could land behind a new one (E7). */
-#include "node/client/consumer_commit.h"
+#include "node/client/consumer_parts.h"
 
 #include <string.h>
 
 #include "node/client/call.h"
 #include "node/client/consumer.h"
-#include "node/client/consumer_member.h"
 #include "node/client/producer.h"
 #include "node/client/proxy.h"
-#include "node/client/worker_turn.h"
+#include "node/client/worker.h"
 #include "node/runtime/runtime.h"
 
 static void start_waiting(chronik_consumer *c);

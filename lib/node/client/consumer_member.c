@@ -11,7 +11,7 @@
  * Calls may be sent again, so each has its own copy of the member's id.
  *
  * Owner: the consumer's shard. */
-#include "node/client/consumer_member.h"
+#include "node/client/consumer_parts.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -19,7 +19,6 @@
 #include "broker/core/broker.h"
 #include "node/client/call.h"
 #include "node/client/consumer.h"
-#include "node/client/consumer_poll.h"
 #include "node/client/consumer_protocol.h"
 #include "node/runtime/runtime.h"
 #include "node/runtime/state.h"

@@ -8,7 +8,6 @@
  * be new.
  *
  * In a cluster the fetch has the partitions that this node leads. They take turns with the others (consumer_remote.c). */
-#include "node/client/consumer_poll.h"
 
 #include <string.h>
 
@@ -20,11 +19,10 @@
 #include "node/client/client.h"
 #include "node/client/consumer.h"
 #include "node/client/consumer_events.h"
-#include "node/client/consumer_member.h"
-#include "node/client/consumer_remote.h"
+#include "node/client/consumer_parts.h"
 #include "node/client/made_topic.h"
 #include "storage/log/batch_reader.h"
-#include "node/client/worker_turn.h"
+#include "node/client/worker.h"
 #include "node/runtime/runtime.h"
 
 enum { RECHECK_MS = 5000, AGAIN_MS = 100, UNTIL_END_WAIT_MS = 30000 };

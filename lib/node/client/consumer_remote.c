@@ -8,7 +8,7 @@
  * reader is dropped, and a new one joins the end of the queue. So partitions take turns.
  *
  * A reader holds the consumer, and the node's stop, until it is freed. Owner: the consumer's shard. */
-#include "node/client/consumer_remote.h"
+#include "node/client/consumer_parts.h"
 
 #include <string.h>
 

@@ -1,8 +1,7 @@
-/* See consumer_txn.h. A transaction must commit an offset behind each record that the program has taken. If a rebalance
+/* See consumer_parts.h. A transaction must commit an offset behind each record that the program has taken. If a rebalance
  * or a skipped record has made that impossible, the transaction must fail, since those records are read again. */
-#include "node/client/consumer_txn.h"
 
-#include "node/client/consumer_commit.h"
+#include "node/client/consumer_parts.h"
 #include "node/client/consumer_events.h"
 
 bool cnk_client_consumer_bind(chronik_consumer *c, const struct chronik_producer *producer) {

@@ -7,10 +7,8 @@
 
 #include "node/client/call_keyed.h"
 #include "node/client/call_sync.h"
-#include "node/client/consumer_txn.h"
+#include "node/client/consumer_parts.h"
 #include "node/client/producer_queue.h"
-#include "node/client/producer_send.h"
-#include "node/client/producer_txn.h"
 #include "node/client/proxy.h"
 #include "node/runtime/state.h"
 #include "platform/base/error.h"

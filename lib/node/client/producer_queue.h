@@ -37,4 +37,17 @@ void cnk_client_producer_refuse(chronik_producer *p);
 /* The transaction can only be aborted. `part` has failed with `error`; `why` may be NULL. */
 void cnk_client_producer_fail(chronik_producer *p, const char *part, int error, const char *why);
 
+/* producer_send.c: a producer's sends. Its shard's thread. */
+/* The first step of a call from cnk_client_keyed_admit. */
+void cnk_client_producer_send(chronik_producer *p);
+/* Returns the name of a topic that was deleted with records of the transaction, or NULL. It is valid until the transaction ends. */
+const char *cnk_client_producer_deleted_topic(const chronik_producer *p);
+/* Forgets the transaction's partitions. In the next epoch, their sequences begin at 0. No send is under way. */
+void cnk_client_producer_sends_clear(chronik_producer *p);
+
+/* producer_txn.c: the first steps of a producer's start, commit and abort. Its shard's thread. */
+void cnk_client_producer_start(chronik_producer *p);
+void cnk_client_producer_commit(chronik_producer *p);
+void cnk_client_producer_abort(chronik_producer *p);
+
 #endif

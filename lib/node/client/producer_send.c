@@ -1,7 +1,6 @@
 /* Sends go in rounds. A round joins the waiting sends into one batch for each partition, and tries these batches until
  * all are stored or one has failed for good. So a partition has one batch under way, and a retry cannot change the order.
  * A batch keeps its sequence for all tries, by which the leader knows a duplicate. Owner: the producer's shard. */
-#include "node/client/producer_send.h"
 
 #include <string.h>
 

@@ -7,15 +7,12 @@
  * The position is an offset of partition 0 of __consumer_offsets itself, since offsets are deleted with their topic.
  *
  * Owner: the producer's shard. */
-#include "node/client/producer_txn.h"
 
 #include <stdio.h>
 
 #include "broker/coord/txn_local.h"
-#include "node/client/consumer_commit.h"
-#include "node/client/consumer_txn.h"
+#include "node/client/consumer_parts.h"
 #include "node/client/producer_queue.h"
-#include "node/client/producer_send.h"
 #include "platform/base/error.h"
 #include "replication/meta/deleted.h"
 

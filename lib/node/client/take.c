@@ -7,7 +7,7 @@
 #include "broker/core/broker.h"
 #include "node/client/client.h"
 #include "node/client/worker_take.h"
-#include "node/client/worker_turn.h"
+#include "node/client/worker.h"
 #include "platform/base/error.h"
 #include "replication/meta/group_config.h"
 

@@ -191,4 +191,37 @@ int cnk_client_worker_pause(client_worker *w, const char *topic, int32_t partiti
 bool cnk_client_worker_is_excused(const client_worker *w);
 void cnk_client_worker_wake(client_worker *w); /* a turn follows; without the mutex */
 
+/* worker_due.c: makes a poll up to the end wait for the scheduled jobs that were due when it began. For the worker's shard. */
+/* Begins anew, for a new poll. */
+void cnk_client_due_begin(client_worker *w);
+/* For a poll whose sources are empty. Returns true if no due job is on its way to them. Otherwise a turn follows, or
+ * w->due.ask_ns is the time for one. */
+bool cnk_client_due_have_arrived(client_worker *w);
+/* Cancels the question that is under way. */
+void cnk_client_due_cancel(client_worker *w);
+
+/* worker_member.c: a worker's group: its options, its topics, and the membership. For the worker's shard. */
+/* Starts the step that is due. `missing`: a topic to make, or NULL. Returns the time of the next step, or UINT64_MAX. */
+uint64_t cnk_client_worker_member_advance(client_worker *w, const char *missing);
+/* Cancels a step before the join; once the worker is canceled, a heartbeat. */
+void cnk_client_worker_member_cancel(client_worker *w);
+/* Returns true while an operation is under way. */
+bool cnk_client_worker_member_is_busy(const client_worker *w);
+
+/* worker_turn.c: a worker's life on its shard, and its polls and commits. */
+/* For the shard's thread, each once. A closed worker gives its jobs back, leaves its group, and ends. */
+void cnk_client_worker_start(client_worker *w);
+void cnk_client_worker_close(client_worker *w, int poll_error);
+void cnk_client_workers_cancel(cnk_runtime_shard *shard); /* at the deadline of a stop */
+/* Closes the shard's shared workers. Their waiting takes end with ESHUTDOWN. */
+void cnk_client_shared_workers_close(cnk_runtime_shard *shard);
+/* Gives the worker its timer, unless it has one. Returns 0 or ENOMEM. */
+int cnk_client_worker_make_timer(client_worker *w);
+/* Makes a call that holds the worker, and drops its lease when it is freed. Any thread. */
+int cnk_client_worker_call_new(client_worker *w, int type, chronik_queue *queue, void *opaque, client_call **ret_call);
+
+/* chronik_consumer_poll and _commit. */
+int cnk_client_worker_poll(client_worker *w, int timeout_ms, int32_t jobs_max, chronik_queue *queue, void *opaque);
+int cnk_client_worker_commit(client_worker *w, chronik_queue *queue, void *opaque);
+
 #endif

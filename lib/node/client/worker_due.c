@@ -1,6 +1,6 @@
-/* See worker_due.h. A poll that would end empty asks each scheduler of its topics how late its oldest due job is, until that job
+/* See worker.h. A poll that would end empty asks each scheduler of its topics how late its oldest due job is, until that job
  * is younger than the poll. The sources are probed again after each response, so the poll delivers the jobs as they arrive. */
-#include "node/client/worker_due.h"
+#include "node/client/worker.h"
 
 #include <stdio.h>
 

@@ -1,9 +1,9 @@
-/* See worker_member.h. A poll stores the group's options, makes the missing topics, and joins. Heartbeats then go on
+/* See worker.h. A poll stores the group's options, makes the missing topics, and joins. Heartbeats then go on
  * until the worker is closed, or has not polled for max.poll.interval.ms.
  *
  * An assignment only tells the worker that the group has a state. It reads all partitions, so that no job waits for a
  * member that is busy or dead. */
-#include "node/client/worker_member.h"
+#include "node/client/worker.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,14 +1,12 @@
-/* See worker_turn.h.
+/* See worker.h.
  *
  * A poll delivers only when all earlier acknowledgements are settled, also those of other partitions. Otherwise a job
  * that kills the process would take the last attempt of a finished job with it. */
-#include "node/client/worker_turn.h"
 
 #include <stdio.h>
 
-#include "node/client/worker_due.h"
+#include "node/client/worker.h"
 #include "node/client/worker_lease.h"
-#include "node/client/worker_member.h"
 #include "node/client/worker_source.h"
 #include "node/client/worker_take.h"
 #include "platform/base/error.h"
