@@ -8,7 +8,7 @@ from lib import ROOT
 EXEMPT = {
     'lib/storage/backup/owner.c': 'the file is compared byte for byte, and has blanks',
     'lib/sql/executor/answer.c': 'one table of separators serves JSON, CSV and binary rows',
-    'lib/search/match/values.h': 'it recognizes a beginning, and writes no JSON',
+    'lib/schemas/decode/connect.h': 'it recognizes a beginning, and writes no JSON',
     'lib/schemas/schema/proto_guess.c': 'decoders write through schema/output.h, which counts values and depth',
     'server/chronikd/main.c': 'a line of the log is printed even without memory',
     'server/ctl/print.c': 'it is the JSON writer for terminals, with escapes of its own',

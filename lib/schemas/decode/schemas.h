@@ -22,10 +22,14 @@ typedef struct cnk_decode_entry {
     uint64_t fingerprint; /* equal ones decode alike; 0 with a problem */
     cnk_registry_image *image;
     const cnk_registry_version *version;
-    unsigned part;                                                               /* that named it first */
-    enum { CNK_NEEDLES_UNTRIED, CNK_NEEDLES_STORED, CNK_NEEDLES_ADDED } needles; /* these two are scan.c's */
-    cnk_schema_symbols symbols;                                                  /* those with a needle */
-    bool selected;                                                               /* these two are decoder.c's */
+    unsigned part; /* that named it first */
+    enum {
+        CNK_NEEDLES_UNTRIED,
+        CNK_NEEDLES_STORED,
+        CNK_NEEDLES_ADDED
+    } needles;                  /* these two are search/match/decoded.c's */
+    cnk_schema_symbols symbols; /* those with a needle */
+    bool selected;              /* these two are decoder.c's */
     cnk_schema_selection *selection;
     /* These belong to evolution.h. */
     bool is_compared, is_outdated, is_checked;
