@@ -1,7 +1,7 @@
 // Package chronik is a Kafka-compatible broker inside a Go program. It links libchronik, which pkg-config must find.
 //
 // One process has a data directory at a time, unless all set "shared" in their [Options]. Kafka's clients use its port, or [Node.Serve].
-// By default a topic deletes its records after seven days, except the unfinished jobs of a [Queue]. Its setting retention.ms changes that.
+// Records stay until you delete them, or set a topic's retention.ms.
 //
 // # Parts
 //

@@ -57,8 +57,8 @@ type Job struct {
 // NewWorker joins a share group. A new group begins at the oldest records, unless share.auto.offset.reset says otherwise.
 // chronik_jobs.h(3) has the settings.
 //
-// Set share.redelivery.delay.ms and errors.deadletterqueue.topic.name. By default a failed job comes again at once, and is
-// dropped after five attempts.
+// Set share.redelivery.delay.ms. By default a failed job comes again at once, and goes to the topic dlq.GROUP after
+// five attempts.
 func (n *Node) NewWorker(group string, settings Settings, topics ...string) (*Worker, error) {
 	if len(topics) == 0 {
 		return nil, invalid("a worker needs at least one topic")

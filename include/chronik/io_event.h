@@ -21,7 +21,7 @@ struct event_base; /* libevent's */
 typedef struct chronik_io_event chronik_io_event;
 
 /* base: borrowed; must outlive the result. Errors: ENOMEM, EIO (no descriptor left), EUNSUPPORTED (libchronik-sealed.a has a
- * private libevent; or the base has a lock, and a packaged libchronik.so cannot find the host's libevent: see chronik(7)). */
+ * private libevent; or a packaged libchronik.so cannot find the host's libevent: see libchronik(3)). */
 CHRONIK_API int chronik_io_event_new(struct event_base *base, chronik_error *err, chronik_io_event **ret_event);
 
 /* The loop to hand to the library. Borrowed; valid until chronik_io_event_free. */

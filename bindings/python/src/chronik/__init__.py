@@ -10,7 +10,7 @@
             consumer.commit()  # the group goes on behind this record
 
 One process at a time can open a directory, unless all say `shared=True`.
-Records are deleted after seven days, unless `retention_ms` says otherwise.
+Records stay until you delete them, or set a topic's `retention_ms`.
 
 Options are keywords, with `_` for `.`: `Node('data', kafka_enable=True)` serves this machine's Kafka clients, too.
 Threads and event loops may share

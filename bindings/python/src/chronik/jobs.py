@@ -13,8 +13,8 @@
             except chronik.Error as error:  # ERECORDSTATE: the job has outlasted its lock, and may come again
                 print(error)
 
-Without the delay, a short outage uses up a job's five attempts. Without the topic for dead letters, the job is then dropped, and only
-a warning of the logger `chronik` says so. The topic's retention also deletes unfinished jobs, by default after seven days.
+Without the delay, a short outage uses up a job's five attempts. The job then becomes a dead letter, by default in the topic
+dlq.GROUP. A retention that you set also deletes unfinished jobs.
 `Node.queue` has safe defaults for all of this.
 
 Threads or tasks may share a worker, and jobs may go to other threads. A job that gets no answer is released when the program has

@@ -163,12 +163,11 @@ class Node(Syncing):
         """Syncs everything, closes all that was made of the node, and releases the directory.
 
         Loops over records and jobs end, but one with UNTIL_END raises ESHUTDOWN, as do calls that cannot finish. Unanswered jobs lose no
-        attempt, unless an exception is under way. A failed sync is only logged, since every write that has returned is on the disk.
+        attempt, unless an exception is under way. Every write that has returned is on the disk.
         In a cluster without a majority, closing can take the whole of `shutdown.timeout.ms`.
 
         With an object store it makes a last backup, and raises ESTORAGE if that fails. It also raises if the disk has failed.
-        While another exception is under way, that one
-        gets a note instead."""
+        While another exception is under way, that one gets a note instead."""
         self._close_and_report(sys.exc_info()[1])
 
     def _release(self) -> None:

@@ -32,7 +32,7 @@ type Named = unsafe extern "C" fn(*mut c::chronik_node, *const c_char, *mut c::c
 impl Node {
     /// Makes a topic with Kafka's topic settings. With [`ANY_PARTITION`](crate::ANY_PARTITION), it has the node's `num.partitions`.
     ///
-    /// Records are deleted after seven days, unless the settings have `("retention.ms", "-1")`.
+    /// Records stay until you delete them. For a limit, give a setting such as `("retention.ms", "604800000")`.
     pub fn create_topic(&self, topic: &str, partitions: i32, settings: &[(&str, &str)]) -> Result<()> {
         self.create_topic_async(topic, partitions, settings).wait()
     }

@@ -82,8 +82,8 @@ impl<'a> HeldJob<'a> {
 impl Node {
     /// Makes a consumer that takes single jobs from a topic, each at least once. chronik_jobs.h(3) has the options and the errors.
     ///
-    /// Set `share.redelivery.delay.ms` and `errors.deadletterqueue.topic.name`. By default a job is retried at once, and dropped after
-    /// five attempts. The topic's retention also deletes unfinished jobs.
+    /// Set `share.redelivery.delay.ms`. By default a job is retried at once, and goes to the topic `dlq.GROUP` after
+    /// five attempts. A retention that you set also deletes unfinished jobs.
     ///
     /// ```
     /// use chronik::Wait;
