@@ -311,6 +311,8 @@ class Share extends Security {
         ackRefusals(a);
         a.ask("release, accept, reject", a.ack(new Ack(0, 2, RELEASE, ACCEPT, REJECT)));
         a.ask("accepted twice", a.ack(new Ack(1, 1, ACCEPT)));
+        // The rejected record counts as lag until its dead letter is stored, which the response does not wait for.
+        await(() -> call(OFFSETS, 1, look(group, null)), answer -> answer.findValue("lag").asInt() == 4);
         lookCase("two are finished, version " + v, group, null);
         a.take("the released one", 100, 0);
         a.ask("accepts it", a.fetch(100, new Ack(0, 0, ACCEPT)));
