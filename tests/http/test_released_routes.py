@@ -32,12 +32,37 @@ ALLOWED = {
     rf'{OWN}.* \| header.chronik-warning: ".* is (ignored|repeated).* -> null$': 'the body has the error or the warning',
     r'[?&](envelope|raw)=(1|True) \| status: 400 -> 200$': 'all flags have the same spellings',
     r' /_sql/describe/(\S*/\S*)? \| status: 404 -> 400$': "a table's name is one segment of the path",
-    r'Idempotency-Key.* POST /admin/topics/\S+/records \| status: 400 -> 200$': 'the route honours the key',
+    r'^Idempotency-Key .* POST /admin/topics/\S+/records \| body.warning: .* -> absent$': 'the route honours the key',
+    r'^Idempotency-Key .*/_doc\b.* \| status: 20[01] with a warning -> 400$': "NEWS: Elasticsearch's routes refuse a key",
+    r' /_sql\?\S*typed=false \| status: 200 -> 400$': 'NEWS: SQL has one dialect',
+    r'/dlq\.scratch\b.*\.retention\.ms: "604800000" -> "-1"$': 'NEWS: a new dead-letter topic keeps its records',
+    r'/schedule/cancel \| audit of failed: added$': 'a body that names no record is audited too',
     r'//_refresh \| status: 200 -> 400$': "an index's name is not empty",
 }
 
+# NEWS gives the step for each: {option: (the release's default, this build's)}.
+NEW_DEFAULTS = {
+    'http.idempotency.strict': ('false', 'true'),
+    'schema.logical.types': ('standard', 'all'),
+    'security.inter.broker.protocol': ('PLAINTEXT', 'auto'),
+    'sql.dialect': ('released', 'postgres'),
+    'sql.reader.schema': ('writer', 'latest'),
+    'sql.strict': ('false', 'true'),
+    'ssl.truststore.strict': ('false', 'true'),
+}
+
+# The release has no such routes.
+NEW_ROUTES = {
+    '/admin/connections',
+    '/_page/group',
+    '/_page/identity/{topic}',
+    '/_page/schedules/{topic}',
+    *(e.pattern for e in routes.KEYS),
+}
+EXAMPLES = [e for e in routes.EXAMPLES if e.pattern not in NEW_ROUTES]
+
 HEADERS = re.compile('content-type|allow|www-authenticate|retry-after|x-elastic-product|access-control-.*|chronik-.*')
-SENTENCES = {'error', 'message', 'reason', 'warning', 'description', 'summary', 'chronik-warning'}
+SENTENCES = {'error', 'message', 'reason', 'warning', 'remedy', 'description', 'summary', 'chronik-warning'}
 MEASURED = re.compile(
     r'took|.*_ms|.*bytes.*|store\.size|receipt|usable|used|port|epoch|target_epoch|member|data\.dir|log\.dirs?|audit\.log|.*_per_s|chronik'
 )
@@ -97,8 +122,13 @@ def differences(old, new, at, name=''):
     elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
         for pair in zip(old, new):
             yield from differences(*pair, f'{at}[]', name)
-    elif not is_alike(old, new, name):
+    elif not is_alike(old, new, name) and not is_new_default(old, new, at):
         yield f'{at}: {brief(old)} -> {brief(new)}'
+
+
+def is_new_default(old, new, at):
+    place = re.sub(r'\.(value|default)$', '', at)
+    return any(place.endswith(f'.{option}') and (old, new) == values for option, values in NEW_DEFAULTS.items())
 
 
 def is_alike(old, new, name):
@@ -200,6 +230,9 @@ class Pair:
         if self.last is routes.no_view and scratch is not self.last:  # a running view commits when it likes
             for node in self.nodes:
                 self.last.reset(node)
+        if self.last is routes.schedule and scratch is not self.last:  # NEWS: patterns skip scheduling topics
+            for node in self.nodes:
+                routes.no_topic.reset(node)
         self.last = scratch
 
         if scratch is not self.prepared:
@@ -298,7 +331,7 @@ class Pair:
 def test_variants(d, api):
     kinds = variants.arguments, variants.headers, variants.bodies, variants.paths, variants.methods
     with Pair(d, *routes.SECURED) as pair:
-        for e in getattr(routes, api.upper()):
+        for e in (e for e in getattr(routes, api.upper()) if e in EXAMPLES):
             pair.ask_good(e)
             for kind, request in itertools.chain(*(vary(e) for vary in kinds)):
                 pair.ask(kind, request, e.scratch)
@@ -306,7 +339,7 @@ def test_variants(d, api):
 
 def test_callers_with_acls(d):
     with Pair(d, *routes.SECURED) as pair:
-        for e in routes.EXAMPLES:
+        for e in EXAMPLES:
             for kind, request in variants.callers(e, ['anonymous', 'bob']):
                 pair.ask(kind, request, e.scratch)
             pair.ask('wrong key', e.request(caller='anonymous', headers=(*e.headers, ('X-API-Key', 'x'))), e.scratch)
@@ -315,7 +348,7 @@ def test_callers_with_acls(d):
 
 def test_callers_of_an_open_node(d):
     with Pair(d) as pair:
-        for e in routes.EXAMPLES:
+        for e in EXAMPLES:
             if e.scratch not in (routes.user, routes.no_user):  # a user would close the node
                 pair.ask('proxied', e.request(caller='anonymous', headers=(*e.headers, ('Via', '1.1 p'))), e.scratch)
                 pair.ask('caller', e.request(caller='anonymous'), e.scratch)
@@ -323,7 +356,7 @@ def test_callers_of_an_open_node(d):
 
 def test_the_host(d):
     with Pair(d, *routes.SECURED, starters=hosts()) as pair:
-        for e, caller in itertools.product(routes.EXAMPLES, ['bob', 'key']):
+        for e, caller in itertools.product(EXAMPLES, ['bob', 'key']):
             pair.ask('host', e.request(caller=caller, port='host'), e.scratch)
 
 
@@ -340,7 +373,7 @@ def test_side_ports(d, callers):
                 for kind, request in [('method', e.request(method='OPTIONS')), *itertools.islice(variants.paths(e), 4)]:
                     pair.ask(kind, request._replace(caller=callers[-1], port=port), e.scratch)
 
-            for e in routes.EXAMPLES:
+            for e in EXAMPLES:
                 if e not in examples and (e.scratch is NOTHING or e in routes.GATEWAY):
                     pair.ask('port', e.request(caller=callers[-1], port=port), e.scratch)
 
