@@ -387,10 +387,10 @@ static void on_deadline(cnk_deadline *deadline) {
 }
 
 /* The next fetch would ask anew, so the client would never hear that it is beyond the end. The answer takes a round trip, or
- * an election's timeout. */
+ * an election's timeout. A stop does not wait for it, and the client gets no records. */
 static bool awaits_leadership(const cnk_fetch_state *state) {
     for (size_t i = 0; i < state->sub_count; i++)
-        if (state->subs[i].any_doubt) return true;
+        if (state->subs[i].any_doubt) return !state->home->stopping;
     return false;
 }
 
