@@ -27,7 +27,7 @@ from lib.waiting import check_settled
 EUNSUPPORTED = -15
 UNSUPPORTED_VERSION, NOT_ENOUGH_REPLICAS, INVALID_RECORD = 35, 19, 87
 VALIDATION = 'confluent.value.schema.validation'
-BROKER_BYTES, LOG_BYTES = 4_050_000, 460_000  # with the usual flags; long_smallest has those for size
+BROKER_BYTES, LOG_BYTES = 4_150_000, 460_000  # with the usual flags; long_smallest has those for size
 CTL_BYTES = 4_000_000
 NEEDS = {
     'search': 'search',
