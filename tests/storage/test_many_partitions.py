@@ -11,6 +11,8 @@ from lib.web import metric
 
 PARTITIONS, ROUNDS, WIDTH = 4000, 60, 500
 BATCH = raw.batch([b'v' * 100])
+BACKLOG_BYTES = ROUNDS * WIDTH * len(BATCH)
+MERGE_PACKS = 8  # with fewer, no merge reads beside the consumer
 
 
 def read_bytes(broker):
@@ -57,8 +59,9 @@ def test_a_backlog_is_read_at_most_five_times(d, file_size):
         broker.stop()
         broker.start()
         until(lambda: metric(broker, 'chronik_packs_waiting_files') == 0, 'files are not converted')
-
+        until(lambda: metric(broker, 'chronik_packs') < MERGE_PACKS, 'small packs are not merged')
         before = read_bytes(broker)
+        assert before < 12 * BACKLOG_BYTES, 'the start, the conversion and the merge'
+
         drain(raw.Connection(broker.kafka), ends)
-        ratio = (read_bytes(broker) - before) / (ROUNDS * WIDTH * len(BATCH))
-        assert ratio < 5
+        assert read_bytes(broker) - before < 5 * BACKLOG_BYTES

@@ -21,6 +21,7 @@
 #include "storage/tier/ballast.h"
 #include "storage/tier/intake.h"
 #include "storage/tier/internal.h"
+#include "storage/tier/sheets.h"
 #include "storage/tier/pacing.h"
 #include "storage/tier/side.h"
 
@@ -247,6 +248,22 @@ static int cut_streams(tier_job *j, kept *all, size_t *count) {
     return 0;
 }
 
+/* With many streams, dozens of row blocks lie in one sheet. Only a read of the block by itself reports damage. */
+static int block_read(tier_job *j, const cnk_pack *pack, uint32_t block, uint8_t *buf, const uint8_t **ret_bytes) {
+    cnk_tier_lock(j->tier);
+    const tier_pack *owner = pack->owner;
+    const uint32_t instance = owner ? owner->instance : 0;
+    cnk_tier_unlock(j->tier);
+
+    const cnk_pack_block_row *b = &pack->blocks[block];
+    *ret_bytes = buf;
+    if (owner && cnk_tier_sheets_read(j->tier, pack, instance, b->pos, b->len, buf) &&
+        cnk_pack_block_check(pack, block, buf, NULL) == 0)
+        return 0;
+
+    return cnk_pack_block_read(pack, block, buf, &j->error, ret_bytes);
+}
+
 /* Neighbours may overlap, where an attempt that was taken for failed had worked; then the first one's rows count. What lies
  * between them must not be made invisible: ECANCELED. */
 static int list_section(tier_job *j, const kept *k, const kept *before, uint8_t *buf) {
@@ -263,7 +280,7 @@ static int list_section(tier_job *j, const kept *k, const kept *before, uint8_t 
     for (uint32_t b = s->block_first; rc == 0 && b < s->block_first + s->block_count; b++) {
         const uint8_t *bytes = NULL;
         cnk_pack_cursor c;
-        rc = cnk_pack_block_read(pack, b, buf, &j->error, &bytes);
+        rc = block_read(j, pack, b, buf, &bytes);
         if (rc == 0) rc = cnk_pack_cursor_init(&c, pack, s, b, bytes);
         for (int64_t offset = s->first_offset; rc == 0 && (rc = cnk_pack_cursor_next(&c)) > 0; offset = c.next_offset) {
             rc = 0;
