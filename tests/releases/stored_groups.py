@@ -94,18 +94,21 @@ def create_queue(site):
     c.create('jobs', options={'retention.group': 'jobs', 'retention.ms': 1} if site.has('0.1.4') else {})
     for number in range(JOBS):
         c.append('jobs', [Job(WRITTEN_MS, b'job %d' % number)])
+    join_share(site, 'jobs')
 
+
+def join_share(site, name):
     def assigned():
-        response = ask(site, 'jobs', 'ShareGroupHeartbeat', 1, MemberId='m', SubscribedTopicNames=['jobs'])
+        response = ask(site, name, 'ShareGroupHeartbeat', 1, MemberId='m', SubscribedTopicNames=[name])
         return (response['Assignment'] or {})['TopicPartitions']
 
     until(assigned, 'the worker gets no partition')
 
 
-def worker(site):
+def worker(site, name='jobs'):
     c = site.client
-    queue = types.SimpleNamespace(name='jobs', id=c.topics()['jobs']['TopicId'])
-    leader = until(lambda: Routed(site.kafka()).leader(c.connection, 'jobs', 0), 'the jobs have no leader')
+    queue = types.SimpleNamespace(name=name, id=c.topics()[name]['TopicId'])
+    leader = until(lambda: Routed(site.kafka()).leader(c.connection, name, 0), 'the jobs have no leader')
     return queues.Member(queue, connection=c.connection.aside(leader))
 
 

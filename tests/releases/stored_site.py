@@ -25,6 +25,7 @@ COMMITS = {
     '0.1.4': 'b3a3dea3',
     '0.1.5': '19a98ec1',
     '0.1.6': '5351545a',
+    '0.2.0': '98ab19d9',
 }
 RELEASES = list(COMMITS)
 CLUSTERS = RELEASES[1:]
@@ -77,6 +78,10 @@ def unpack(release, kind, folder):
         for member in archive:
             member.mtime = time.time()
         archive.extractall(folder)
+
+    # With this mark, a single node takes its unpacked directory for a copy, and goes on after a gap.
+    for mark in pathlib.Path(folder).glob('*/running'):
+        mark.unlink()
 
 
 class Nodes(Cluster):

@@ -7,6 +7,7 @@ import stored_groups
 import stored_keys
 import stored_links
 import stored_machine
+import stored_order
 import stored_placement
 import stored_records
 import stored_schedule
@@ -31,6 +32,7 @@ SUBJECTS = (
     stored_links,
     stored_schedule,
     stored_machine,
+    stored_order,
 )
 LAST_TURN = 2
 

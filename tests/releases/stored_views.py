@@ -17,6 +17,9 @@ EXPRESSIONS = """cents / 7 AS part, cents % 7 AS rest, amount * 3 AS triple, rou
     CAST(amount AS integer) AS whole, upper(note) AS loud, note LIKE 'k%' AS is_k, shop || '-' || note AS label,
     coalesce(note, 'none') AS known, length(note) AS letters, CASE WHEN cents > 100 THEN 'high' END AS size,
     cents > 100 AS is_high"""
+# From 0.2.0 on, a new view must name the window in OVER, and takes no LIMIT.
+TOP_BY_WINDOW = f"""SELECT shop, cents, rank() OVER (PARTITION BY window_start ORDER BY cents) AS place FROM {TEN_SECONDS}
+    QUALIFY row_number() OVER (PARTITION BY window_start ORDER BY cents DESC) <= 1"""
 
 # A view → (its query, the rows that the first turn gives).
 VIEWS = {
@@ -113,7 +116,8 @@ def add(site, turn):
 
 def create_views(site):
     for name, (kind, options) in {**views(site), 'view_paused': ('filter', '')}.items():
-        sql(site, f"CREATE MATERIALIZED VIEW {name} WITH (grace='0s', idle='never'{options}) AS {VIEWS[kind][0]}")
+        query = TOP_BY_WINDOW if kind == 'top' and site.has('0.2.0') else VIEWS[kind][0]
+        sql(site, f"CREATE MATERIALIZED VIEW {name} WITH (grace='0s', idle='never'{options}) AS {query}")
 
 
 def check_packed(site):
