@@ -43,7 +43,8 @@ static int set_port(chronik_config *config, const char *name, int index, chronik
 }
 
 int local_cluster_set(chronik_config *config, int index, int count, chronik_error *err) {
-    static const char *const ports[] = {"kafka.port", "wal.port", "raft.port", "http.port", "metrics.port"};
+    static const char *const ports[] = {"kafka.port",   "wal.port", "raft.port",       "http.port",
+                                        "metrics.port", "sql.port", "rest.proxy.port", "schema.registry.port"};
     char peers[LOCAL_CLUSTER_NODES_MAX * 96], dir[4096], id[16];
     size_t n = 0;
     for (int i = 0; i < count; i++)
