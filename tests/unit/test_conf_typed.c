@@ -394,6 +394,13 @@ START_TEST(kafkas_own_file_is_understood) {
 }
 END_TEST
 
+START_TEST(a_pair_of_surrogates_is_one_character) {
+    again();
+    ck_assert_int_eq(load("s.properties", "sasl.users=anna:\\u00e9\\uD83D\\uDE00\\u0021\n"), 0);
+    ck_assert_str_eq(cnk_conf_text(conf, CNK_CONF_SASL_USERS), "anna:\u00e9\U0001F600!");
+}
+END_TEST
+
 START_TEST(listeners_of_kafkas_are_served) {
     again();
     ck_assert_int_eq(load("s.properties", "listeners=IN://:1,OUT://:2\ninter.broker.listener.name=IN\n"
@@ -473,6 +480,7 @@ int main(void) {
     tcase_add_test(t, files_are_read_as_editors_save_them);
     tcase_add_test(t, files_that_could_be_misread_are_refused_by_name);
     tcase_add_test(t, kafkas_own_file_is_understood);
+    tcase_add_test(t, a_pair_of_surrogates_is_one_character);
     tcase_add_test(t, listeners_of_kafkas_are_served);
     tcase_add_test(t, properties_are_read_as_java_does);
     tcase_add_test(t, each_value_says_where_it_comes_from);

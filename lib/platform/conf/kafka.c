@@ -62,15 +62,28 @@ static char *read_line(const char **p, int *line) {
     return text;
 }
 
-/* A backslash and what follows it, as one character. */
+/* Returns the number of "uXXXX", or -1. */
+static int32_t unit_at(const char *p) {
+    if (*p != 'u' || strspn(p + 1, "0123456789abcdefABCDEF") < 4) return -1;
+
+    const char digits[5] = {p[1], p[2], p[3], p[4], 0};
+    return (int32_t)strtol(digits, NULL, 16);
+}
+
+/* A backslash and what follows it, as one character. Java writes a character beyond U+FFFF as two surrogates. */
 static void read_escape(const char **p, char **to) {
     static const char from[] = "tnrf", into[] = "\t\n\r\f";
     const char *known = **p ? strchr(from, **p) : NULL;
-    if (**p == 'u' && strspn(*p + 1, "0123456789abcdefABCDEF") >= 4) {
-        char digits[5] = {(*p)[1], (*p)[2], (*p)[3], (*p)[4], 0};
-        long c = strtol(digits, NULL, 16);
+    int32_t c = unit_at(*p);
+    if (c >= 0) {
         *p += 5;
-        if (c) *to += cnk_utf8_put((int32_t)c, (uint8_t *)*to);
+        const int32_t low = c >= 0xd800 && c < 0xdc00 && **p == '\\' ? unit_at(*p + 1) : -1;
+        if (low >= 0xdc00 && low < 0xe000) {
+            c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
+            *p += 6;
+        }
+
+        if (c) *to += cnk_utf8_put(c, (uint8_t *)*to);
         return;
     }
     if (**p) *(*to)++ = known ? into[known - from] : **p;
