@@ -141,6 +141,8 @@ static const char *const errors[][2] = {
     {"SELECT 70000::smallint", "is not a smallint"},
     {"SELECT 1 FROM apps WHERE at < 'infinity'", "'infinity' is not a time"},
     {"SELECT json_agg(x) FROM (SELECT 1 a) x", "A whole row is no value"},
+    {"SELECT g FROM (SELECT 2 a) x, generate_series(1, x.a) g", "sees no other table of its FROM"},
+    {"SELECT * FROM generate_series(1) g JOIN (SELECT 1 g) x USING (g)", "takes a start, an end"},
     {"SELECT 'a' LIKE ANY(ARRAY['a'])", "x LIKE 'a%' OR"},
     {"SELECT '[1]'::jsonb - 0", "json_remove"},
     {"SELECT 5 # 3", "exclusive or"},

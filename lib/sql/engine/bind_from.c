@@ -195,8 +195,10 @@ static void bind_leaf(sql_tree *t, const sql_scope *scope, sql_from *f) {
     if (!f->alias) f->alias = f->call ? f->call->topic : f->name;
     if (f->kind == FROM_NAME && bind_with(t, scope, f)) return;
     if (f->kind == FROM_NAME && cnk_sql_is_among(cnk_text_of(f->name), "json_each json_tree")) f->kind = FROM_FUNCTION;
-    if (f->kind == FROM_FUNCTION && t->dialect != CNK_SQL_UNTYPED && cnk_sql_names_match(f->name, "generate_series"))
-        cnk_sql_bind_series(t, f);
+    if (f->kind == FROM_FUNCTION && t->dialect != CNK_SQL_UNTYPED && cnk_sql_names_match(f->name, "generate_series")) {
+        cnk_sql_bind_series(t, scope, f);
+        return;
+    }
     if (f->kind == FROM_NAME) cnk_sql_pg_check_path(t, f);
     switch (f->kind) {
     case FROM_FUNCTION: bind_function(t, f); break;

@@ -37,7 +37,8 @@ void cnk_sql_bind_query(sql_tree *t, const sql_scope *outer, sql_query *q);
 void cnk_sql_bind_expr(sql_tree *t, const sql_scope *scope, sql_expr **slot); /* *slot may be NULL */
 
 void cnk_sql_bind_calls(sql_tree *t);
-void cnk_sql_bind_series(sql_tree *t, sql_from *f); /* turns a call of generate_series() into a query */
+/* Turns a call of generate_series() into a query, and binds that. */
+void cnk_sql_bind_series(sql_tree *t, const sql_scope *scope, sql_from *f);
 void cnk_sql_bind_from(sql_tree *t, const sql_scope *scope);
 void cnk_sql_bind_joins(sql_tree *t, const sql_scope *scope, sql_from *first); /* ON, and the arguments of functions */
 

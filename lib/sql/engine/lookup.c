@@ -363,7 +363,9 @@ static void doubt_table(sql_tree *t, const sql_scope *scope, const sql_expr *nam
         }
 }
 
-static const char *remedy_for(const sql_scope *scope, const sql_expr *name) {
+static const char *remedy_for(const sql_tree *t, const sql_scope *scope, const sql_expr *name) {
+    if (t->binds_series)
+        return ". generate_series() sees no other table of its FROM. Join a longer series, with a condition";
     for (; scope; scope = scope->outer)
         for (const sql_from *leaf = scope->select ? scope->select->leaves : NULL; leaf; leaf = leaf->next_leaf)
             if (leaf->alias && cnk_sql_names_match(leaf->alias, name->name))
@@ -398,7 +400,7 @@ sql_expr *cnk_sql_lookup(sql_tree *t, const sql_scope *innermost, const sql_expr
     if (!owner && t->request->session && *name->at != '"' && cnk_sql_names_match(name->name, "user"))
         return cnk_sql_expr(t, EXPR_STRING, name->at, t->request->session->user);
     if (!owner) {
-        cnk_sql_refuse(t, name->at, "no such column: %.60s" SQL_PLACE "%s", name->name, remedy_for(innermost, name));
+        cnk_sql_refuse(t, name->at, "no such column: %.60s" SQL_PLACE "%s", name->name, remedy_for(t, innermost, name));
         return cnk_sql_expr(t, EXPR_NULL, name->at, "");
     }
     if (!e && best.fit < FIT_NEAR) doubt_table(t, innermost, name, &best);

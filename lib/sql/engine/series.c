@@ -12,7 +12,7 @@
 /* In a subquery, a literal would become a text. So it stands where it is used. */
 static bool is_literal(const sql_expr *e) { return e->kind == EXPR_STRING || e->kind == EXPR_PARAMETER; }
 
-void cnk_sql_bind_series(sql_tree *t, sql_from *f) {
+void cnk_sql_bind_series(sql_tree *t, const sql_scope *scope, sql_from *f) {
     if (f->args.count == 2) cnk_sql_exprs_add(t, &f->args, cnk_sql_expr(t, EXPR_NUMBER, f->at, "1"));
     if (f->args.count != 3) {
         cnk_sql_refuse(t, f->at, "generate_series() takes a start, an end and perhaps a step" SQL_PLACE);
@@ -26,4 +26,9 @@ void cnk_sql_bind_series(sql_tree *t, sql_from *f) {
     if (!f->column_names.count) /* the alias of a function names its column, too */
         cnk_sql_exprs_add(t, &f->query->column_names, cnk_sql_expr(t, EXPR_NAME, f->at, f->alias));
     f->column_names = f->args = (sql_exprs){0};
+
+    const bool was_binding = t->binds_series;
+    t->binds_series = true;
+    cnk_sql_bind_query(t, scope, f->query);
+    t->binds_series = was_binding;
 }

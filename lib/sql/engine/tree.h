@@ -231,6 +231,7 @@ typedef struct sql_tree {
     bool has_patterns;       /* some WHERE or ON has a LIKE */
     bool has_collations;     /* the statement has a COLLATE */
     bool ignores_sample;     /* while cnk_sql_is_surely_whole runs */
+    bool binds_series;       /* while the arguments of generate_series() are bound */
     struct sql_match *match; /* room for the typer */
     bool says_limit;         /* the statement as it was parsed */
     const char *spanning;    /* as cnk_sql_spans_rows */
