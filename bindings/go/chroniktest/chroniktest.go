@@ -12,7 +12,6 @@ import (
 	"log/slog"
 	"maps"
 	"os"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -115,15 +114,8 @@ func (b *Broker) Close() error {
 // Log returns the broker's log so far.
 func (b *Broker) Log() string { return b.log.String() }
 
-// withoutControls matches the versions of the library that lack the option test.controls.
-var withoutControls = regexp.MustCompile(`^0\.1\.[0-5]$`)
-
 func defaults() chronik.Settings {
 	all := chronik.Settings{"kafka.enable": "true", "kafka.port": "0", "group.initial.rebalance.delay.ms": "0"}
-	if withoutControls.MatchString(chronik.Version()) {
-		all["bind.addr"] = "127.0.0.1" // otherwise a default of test.controls
-		return all
-	}
 
 	// Settings apply in sorted order, and this spelling comes first. So the library knows that the others are a test's,
 	// and stays on loopback if the test turns the controls off. A test overrides these defaults in any spelling.
