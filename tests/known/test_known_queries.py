@@ -89,6 +89,16 @@ def test_a_view_of_all_columns_follows_a_renamed_field(d):
         assert soon(lambda: len(views.rows(b, 'v')) == 2 or views.shown(b, 'v')['state'] == 'paused', 3)
 
 
+# The bug stays because the terms and columns of stored indexes have milliseconds. Elasticsearch's type `date` gives the
+# same result.
+@known('a search cuts times to milliseconds')
+def test_a_search_compares_microseconds(d):
+    body = {'query': {'range': {'at': {'gt': '2026-01-01T00:00:00.000500Z'}}}}
+    with Daemon(d) as b:
+        asking.fill(raw.Connection(b.kafka), 't', [{'at': f'2026-01-01T00:00:00.000{n}00Z'} for n in (1, 9)])
+        assert ask(b, 'POST /_documents/t/_search', None, body).body['hits']['total']['value'] == 1
+
+
 # The bug stays because these buckets need a second pass over the whole topic, and a refusal would break the dashboards
 # of Grafana that send this option.
 @known('terms sees only the records that match')
