@@ -12,10 +12,11 @@ import pytest
 from machines import Tap, clear_pairs, machines
 from pods import AUTO, ISOLATED, SECRET
 
-from lib import NODES, until
+from lib import NODES, run, until
 
 pytestmark = ISOLATED
 PLAINTEXT = '--security-inter-broker-protocol=PLAINTEXT'
+END_OF_CERTIFICATE = '-----END CERTIFICATE-----'
 
 
 def drawn_secret(c, node):
@@ -138,7 +139,14 @@ def test_a_key_that_is_put_back_needs_no_command(d):
         c.start(2)
         assert c.processes.pop(2).wait() != 0 and 'identity.pem is damaged' in c.log(2)
 
+        other_key = c.file(1, 'identity.pem').read_text().partition(END_OF_CERTIFICATE)[2]
+        for text in key[:200], ''.join(key.partition(END_OF_CERTIFICATE)[:2]) + other_key:
+            c.file(2, 'identity.pem').write_text(text)
+            checked = run('fsck', '--data-dir', c.path(2, 'data'))
+            assert checked.returncode == 1 and 'identity.pem is damaged. Restore it' in checked.stdout, checked
+
         c.file(2, 'identity.pem').write_text(key)
+        assert run('fsck', '--data-dir', c.path(2, 'data')).returncode == 0
         c.file(2, 'known-nodes').write_bytes(b'damaged')
         c.start(2)
         c.settled(*NODES)

@@ -196,6 +196,13 @@ def restore_identity(s, node, backup):
     files.write(path, files.read(f'{path}.copy') if b.single else backup)
 
 
+def restore_key(s, node, backup):
+    """A node that needs no TLS may start with a damaged key, but fsck reports it."""
+    if 'identity.pem is damaged. Restore it' in s.brokers.fsck(node)[1]:
+        files.remove(path := s.brokers.path(node, 'data/identity.pem'))
+        files.write(path, backup)
+
+
 @operation(
     'mishaps', 8, which=(1, 2, 3), pattern=PATTERNS, how=DAMAGES, stop=('kill', 'stop'), cut_after=(None,) * 20 + AFTER
 )
@@ -204,17 +211,20 @@ def spoil_file(s, which, pattern, how, stop, cut_after):
     b, node = s.brokers, node_of(s, which)
     data, epochs = b.path(node, 'data'), s.ledger.epochs()
     shut_down(s, node, stop)
-    logged, identity, spoilt = len(b.log(node)), files.read(f'{data}/identity'), None
+    logged, spoilt = len(b.log(node)), None
 
     if paths := [path for path in fnmatch.filter(files.walk(data), f'{data}/{pattern}') if files.size(path) > 0]:
-        damage(s, node, spoilt := random.choice(paths), how)
+        intact = files.read(spoilt := random.choice(paths))
+        damage(s, node, spoilt, how)
+        if spoilt == f'{data}/identity.pem':
+            restore_key(s, node, intact)
 
     if s.ledger.replicas > 1:
         if not starts(s, node) and s.tolerates('damaged_node_is_replaced'):
             replace(s, node)
     elif not serves(s, node):
         if spoilt == f'{data}/identity' and s.tolerates('identity_has_no_repair'):
-            restore_identity(s, node, identity)
+            restore_identity(s, node, intact)
         else:
             repair(s, node, cut_after)
         require(serves(s, node), 11, 'a repaired node does not serve')

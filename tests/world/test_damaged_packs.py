@@ -46,6 +46,12 @@ def test_one_run_repairs_a_pack_of_unknown_content(s):
     assert site.read() == kept
 
 
+def test_a_damaged_key_is_restored_as_fsck_advises():
+    with Sequence(ledger=1, nodes=3) as s:
+        for how in 'garble', 'truncate', 'flip', 'flip':
+            s.spoil_file(pattern='identity.pem', how=how)
+
+
 def test_a_damaged_identity_is_restored_as_fsck_advises():
     for nodes in 1, 3:
         with Sequence(seeds=1, nodes=nodes, ledger=1) as s:

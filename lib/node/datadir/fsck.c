@@ -1,4 +1,4 @@
-/* Checking a data directory while no node uses it: identity, write-ahead log, packs. */
+/* Checking a data directory while no node uses it: identity, key, write-ahead log, packs. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -20,6 +20,7 @@
 #include "storage/tier/tier.h"
 #include "platform/io/file_kinds.h"
 #include "platform/io/lock_holder.h"
+#include "platform/net/node_key.h"
 
 enum { PATH_BYTES = 4300 };
 
@@ -208,6 +209,11 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
     else if (cnk_directory_is_copy(io, dir))
         say(t, CNK_DIRECTORY_COPY_TEXT);
     describe_files(io, dir, t);
+
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int key = cnk_node_key_check(io, dir, &why);
+    if (key) say(t, why.text);
+    take(&rc, err, key, &why);
 
     t->dir = dir;
     rc = check_files(io, dir, flags, id, t, rc, err);

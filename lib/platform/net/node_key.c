@@ -22,14 +22,32 @@ struct cnk_node_key {
     cnk_net_tls *tls[2];   /* by `dials`; NULL: not made yet */
 };
 
-static int refuse_file(const cnk_node_key *key, chronik_error *err) {
+static const char *dir_of(const cnk_node_key *key) { return cnk_conf_text(key->conf, CNK_CONF_DATA_DIR); }
+
+static int refuse_file(const char *dir, chronik_error *err) {
     return cnk_error(err, CHRONIK_ECORRUPT, 0,
                      "%.80s/%s is damaged. Restore it, or delete it: the node then draws a new key, and keeps its data",
-                     cnk_conf_text(key->conf, CNK_CONF_DATA_DIR), cnk_file_name(CNK_FILE_NODE_KEY));
+                     dir, cnk_file_name(CNK_FILE_NODE_KEY));
+}
+
+int cnk_node_key_check(const chronik_io *io, const char *dir, chronik_error *err) {
+    char pem[CNK_TLS_SELF_SIGNED_BYTES] = "";
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int64_t len = cnk_small_file_read(cnk_small_file_of(io, dir, CNK_FILE_NODE_KEY), pem, sizeof pem - 1, &why);
+    if (len < 0) return len == CHRONIK_ENOTFOUND ? 0 : cnk_error_because(err, (int)len, &why);
+
+    const cnk_tls_options options = {
+        .certificates = pem, .key = pem, .password = "", .entropy = io->entropy, .entropy_self = io->entropy_self};
+    cnk_net_tls *tls = NULL;
+    const int rc = cnk_net_tls_open(&cnk_tls_mbedtls, &options, err, &tls);
+    cnk_net_tls_drop(tls);
+    mbedtls_platform_zeroize(pem, sizeof pem);
+
+    return rc == CHRONIK_EINVAL ? refuse_file(dir, err) : rc;
 }
 
 static int read_or_draw(cnk_node_key *key, const chronik_io *io, chronik_error *err) {
-    const cnk_small_file file = cnk_small_file_of(io, cnk_conf_text(key->conf, CNK_CONF_DATA_DIR), CNK_FILE_NODE_KEY);
+    const cnk_small_file file = cnk_small_file_of(io, dir_of(key), CNK_FILE_NODE_KEY);
     chronik_error why = CHRONIK_ERROR_INIT;
 
     const int64_t len = cnk_small_file_read(file, key->pem, sizeof key->pem - 1, &why);
@@ -49,7 +67,7 @@ int cnk_node_key_open(const chronik_io *io, const cnk_conf *conf, chronik_error 
     pthread_mutex_init(&key->mutex, NULL);
 
     int rc = read_or_draw(key, io, err);
-    if (!rc && cnk_tls_self_signed_read(key->pem, &key->fingerprint)) rc = refuse_file(key, err);
+    if (!rc && cnk_tls_self_signed_read(key->pem, &key->fingerprint)) rc = refuse_file(dir_of(key), err);
 
     if (rc)
         cnk_node_key_close(key);
@@ -87,7 +105,7 @@ static int make_context(cnk_node_key *key, bool dials, chronik_error *err) {
                                      .entropy = key->entropy,
                                      .entropy_self = key->entropy_self};
     rc = cnk_net_tls_open(provider, &options, err, &key->tls[dials]);
-    return rc == CHRONIK_EINVAL ? refuse_file(key, err) : rc;
+    return rc == CHRONIK_EINVAL ? refuse_file(dir_of(key), err) : rc;
 }
 
 int cnk_node_key_take(cnk_node_key *key, bool dials, chronik_error *err, cnk_net_tls **ret_tls) {

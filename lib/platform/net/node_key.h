@@ -14,6 +14,9 @@ typedef struct cnk_node_key cnk_node_key;
 /* Reads the key in the data directory. If the file is missing, it draws a key and writes it durably. It blocks, and
  * borrows `conf`. Returns ECORRUPT with the remedy, ENOMEM, or the error of the file. */
 int cnk_node_key_open(const chronik_io *io, const cnk_conf *conf, chronik_error *err, cnk_node_key **ret_key);
+/* Checks the key in a data directory against its certificate, and changes nothing. A missing file is no error. It blocks, and
+ * has the errors of cnk_node_key_open. */
+int cnk_node_key_check(const chronik_io *io, const char *dir, chronik_error *err);
 /* Frees the key. A context that was taken lives on until it is dropped. NULL-safe. */
 void cnk_node_key_close(cnk_node_key *key);
 /* Returns the fingerprint of the key's certificate. Any thread. */
