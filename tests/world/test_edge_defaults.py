@@ -190,3 +190,21 @@ def test_the_advised_reset_sends_only_what_is_missing(s):
     offset = int(re.search(r'--to (\d+)', go_back(link, centre, 'older')['reason'])[1])
     link.ask('POST', '/reset', body={'topics': 't1', 'partition': 0, 'offset': offset})
     assert offset < 6 and settled(link)['lag'] == 0 and values(centre) == values(s)
+
+
+@scene()
+def test_the_advised_reset_gives_a_replaced_target_all_records(s):
+    centre, empty = s.open_other(), s.open_other()
+    centre.admin('kafka').create('t1', 1, PLAIN)
+    link = edge_of(s, centre)
+    produce(s, 'a', 'b')
+    keep(link, centre, 'older')
+    produce(s, 'c')
+    settled(link)
+    assert "--to 2' sends them" in go_back(link, centre, 'older')['reason']
+
+    restart_with(s, connect(s, empty)[1] | {f'link.l.{name}': value for name, value in FORWARD.items()})
+    assert settled(link)['state'] == 'diverged'
+
+    link.ask('POST', '/reset', body={'topics': 't1', 'partition': 0, 'offset': 2})
+    assert settled(link)['lag'] == 0 and values(empty) == list('abc')

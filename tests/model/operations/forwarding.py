@@ -278,7 +278,12 @@ def lose_last_records(s, topic):
 
 
 def follow_advice(s, rows):
-    """A reset to the first lost record sends no record that the target has."""
+    """A reset to the first lost record sends no record that the target has. The target may have been replaced since the loss."""
+
+    def values_at_target(topic):
+        found = at_target(s).get(topic)
+        return values_in(found) if found else []
+
     link = s.link
     for row in rows:
         if not (advice := re.search(r"--to (\d+)' sends them again", row['reason'])):
@@ -286,11 +291,11 @@ def follow_advice(s, rows):
 
         topic, p = row['topic'], row['partition']
         own = {r.value for r in s.model.topics[topic].records if r.partition == p}
-        before = [value for value in values_in(at_target(s)[topic]) if value in own]
+        before = [value for value in values_at_target(topic) if value in own]
         link.ask('POST', '/reset', body={'topics': topic, 'partition': p, 'offset': int(advice[1])})
         s.wait(lambda: stopped_or_done(link), 'forwarding neither stops nor ends')
 
-        after = values_in(at_target(s)[topic])
+        after = values_at_target(topic)
         again = {value for value in before if after.count(value) > before.count(value)}
         is_exact = link.options['delivery'] == 'exactly-once'
         demand(not (again and is_exact), 1, 'advised-reset', 'the advised reset duplicates records', again)
