@@ -56,6 +56,10 @@ TOLERANCES = KNOWN | {
     'disk_is_full': ('chronik-problems.7', 'Producers get `KAFKA_STORAGE_ERROR` and retry.'),
     'node_ends_with_its_disk': ('chronikd.1', '| 3 | A write or an fsync failed'),
     'damage_refuses_reads': ('chronik-problems.7', 'If none is intact, consumers get `CORRUPT_MESSAGE`.'),
+    'damage_stays_until_a_restart': (
+        'chronik-problems.7',
+        'The node reports `data-damaged` until the records are repaired or deleted and you have restarted it.',
+    ),
     'damaged_node_is_replaced': (
         'chronik-problems.7',
         "If damage keeps a cluster's node from starting, replace the node.",

@@ -130,6 +130,11 @@ def calls_fail(s, which, of, calls, after, during, count, error):
     said = s.brokers.log(node)[logged:]
     require(count > 1 or '[data-damaged]' not in said, 22, 'one failed call is taken for damage', said)
 
+    if 'data-damaged' in problems(s, node) and s.tolerates('damage_stays_until_a_restart'):
+        s.brokers.stop('stop', node)
+        resume(s)
+        require('data-damaged' not in problems(s, node), 22, 'a restart on a sound disk leaves damage')
+
 
 @operation('outages', blames=8, calls=tuple(CALLS), seconds=(None, None, 0.05, 4), **PLACES)
 def disk_stalls(s, which, of, calls, after, seconds):

@@ -193,6 +193,18 @@ def test_a_pack_that_stays_unreadable_is_listed(s):
     assert '.pack' in until(lambda: site.problems().get('data-damaged'), 'no damage is listed')
 
 
+def test_compaction_goes_on_after_a_restart_on_a_disk_that_reads_again():
+    with Sequence(ledger=1) as s:
+        s.calls_fail(calls='write', after=5)
+        s.produce(via='bulk', count=3)
+        s.calls_fail(calls='sync', after=2)
+        s.latest()
+        s.calls_fail(calls='read', count=1000, after=30)
+        s.configure(via='http', config={'cleanup.policy': 'compact'})
+        s.produce()
+        s.compact()
+
+
 @scene(**MOVES)
 def test_a_leader_keeps_its_replica_after_a_failed_read(s):
     site = Site(s, replicas=3)
