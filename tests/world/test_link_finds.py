@@ -378,3 +378,16 @@ def test_another_clusters_topics_thaw_no_acl():
         s.revoke()
         s.come_back_empty()
         s.standby_status()
+
+
+def test_a_promoted_queue_gets_its_default_dead_letter_topic():
+    with Sequence(seeds=1, fast=True) as s:
+        s.create()
+        s.produce(count=3)
+        s.take(limit=3)
+        s.follow()
+        s.standby_status()
+        s.promote()
+        s.produce()
+        s.take()
+        s.acknowledge(which=-1, outcome='reject')

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from agenda import now_ms
 from brokers import SPEED
+from interfaces.kafka import GROUP_CONFIG
 from reference import CLEANED, DEAD_LETTERS, DUE, QUEUE, SCHEDULED, UNIQUE, VIEW, Model, Partition, Record
 from sites import LOSS, committed, messages, named, read_side, read_topics
 from steps import TOPICS, operation
@@ -19,7 +20,7 @@ from .linking import GOING_BACK, demand, settle
 from .restarts import let_expiry_run, restart
 from .schedule import discard
 from .standby import OPEN_COPIES, compare, has_cause, has_one_history, standby_of, standby_status, view_complaints
-from .takeover import check_owners, check_retries, end_delegation, take_schedule_over
+from .takeover import LETTER_TOPIC, check_owners, check_retries, end_delegation, take_schedule_over
 from .topics import OPTIONS
 from .transactions import new_producer
 
@@ -210,6 +211,7 @@ def tidy(other):
     """Removes all that the reference model cannot take over. The applications create their view and queue again."""
     web = other.admin('http')
     end_delegation(other)
+    other.admin('kafka').configure(QUEUE, {LETTER_TOPIC: None}, GROUP_CONFIG)  # the broker creates no named topic
     for view in web.sql('SHOW VIEWS')[0]:
         web.sql(f'DROP MATERIALIZED VIEW {view["name"]}')
     for topic in {VIEW, DEAD_LETTERS, CLEANED, UNIQUE} & set(other.admin('kafka').topics()):
