@@ -50,3 +50,13 @@ def test_compaction_spares_records_that_were_tiered_before():
         s.disk_stalls()
         s.configure(config={'cleanup.policy': 'compact,delete'})
         s.compact()
+
+
+def test_equal_tombstones_of_two_topics_each_get_a_dead_letter():
+    with Sequence(seeds=1) as s:
+        for topic in 't2', 't3':
+            s.create(topic=topic)
+            s.take(topic=topic)
+            s.produce(topic=topic, count=0)
+            s.fail_for_good()
+        s.take(topic='t3')

@@ -8,6 +8,8 @@ from verdicts import Unknown, given, require
 
 from lib.waiting import check_settled
 
+from .topics import id_text
+
 LAST_ATTEMPT = 5
 
 
@@ -92,8 +94,8 @@ def answer(s, topic_id, job, outcome, reason, queue=QUEUE):
         raise
 
 
-def letters(s):
-    """Yields each dead letter's job as a row, and its reason. Only the rejection of that job can have given one."""
+def letters(s, t):
+    """Yields the job of each of the topic's dead letters as a row, and its reason. Only the rejection of that job can have given one."""
     check_settled(DEAD_LETTERS in s.admin('kafka').topics(), 'the dead-letter topic is missing')
 
     for letter in s.admin('kafka').copies(DEAD_LETTERS):
@@ -104,7 +106,8 @@ def letters(s):
             is_own = not reason or reason.startswith(f'reject ({job[0]}, {job[1]}, ')
 
         require(is_own, 7, "a dead letter has another job's reason", letter)
-        yield job, reason
+        if said['topic.id'] == id_text(t):  # tombstones of two topics may have equal rows
+            yield job, reason
 
 
 @operation('queues', weight=5, via=('http',), which=(0, -1), outcome=('accept', 'accept', 'release', 'reject'))
@@ -136,7 +139,7 @@ def acknowledge(s, which, outcome):
         record.job = 'waiting' if outcome == 'release' else 'unsure'  # an earlier try may have had its effect
 
     def has_letter():
-        own = [reason for letter, reason in letters(s) if letter == record.row]
+        own = [reason for letter, reason in letters(s, t) if letter == record.row]
         check_settled(own, record)
         require(any(own) or not s.brokers.single, 7, 'a dead letter lacks its reason', record)
 
@@ -155,7 +158,7 @@ def fail_for_good(s):
     def fail_again():
         for job in s.api.ask('POST /_queues/{}/take', QUEUE, topic=t.name, limit=1, wait='1s')['jobs']:
             s.api.ask('POST /_queues/{}/ack', QUEUE, body=job['receipt'], outcome='release')
-        check_settled(record.row in dict(letters(s)), record)
+        check_settled(record.row in dict(letters(s, t)), record)
 
     s.wait(fail_again, 'a failed job has no dead letter')
     record.job = 'finished'
