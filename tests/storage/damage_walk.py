@@ -266,6 +266,8 @@ def follow_advice(data):
     for _ in range(4):
         if command := re.search('`(cp [^`]*)` in that directory', last):
             subprocess.run(command[1].split(), cwd=data, check=True)
+        elif damaged := re.search(r'(/\S+) is damaged\. Restore it, or delete it', last):
+            pathlib.Path(damaged[1]).unlink()
         elif command := re.search(r'remedy: .*`chronikd (fsck \w+)`', last):
             said += run(*command[1].split(), '-d', data).stdout
 
