@@ -208,3 +208,28 @@ def test_the_advised_reset_gives_a_replaced_target_all_records(s):
 
     link.ask('POST', '/reset', body={'topics': 't1', 'partition': 0, 'offset': 2})
     assert settled(link)['lag'] == 0 and values(empty) == list('abc')
+
+
+@scene()
+def test_a_new_record_in_a_replaced_topic_hides_no_loss(s):
+    """Another producer has refilled the offsets, so only the topic's id shows the loss, and that is checked later."""
+    centre = s.open_other()
+    centre.admin('kafka').create('t1', 1, PLAIN)
+    link = edge_of(s, centre)
+    produce(s, 'a')
+    until(lambda: values(centre) == ['a'])
+
+    centre.admin('kafka').delete('t1')
+    centre.admin('kafka').create('t1', 1, PLAIN)
+    produce(centre, 'x', 'y', 'z')
+    produce(s, 'b')
+    until(lambda: 'b' in values(centre))
+
+    for _ in range(2):
+        row = settled(link)
+        assert row['state'] == 'diverged' and "--to 0' sends all" in row['reason']
+        s.brokers.stop('kill')
+        s.start_nodes()
+
+    link.ask('POST', '/reset', body={'topics': 't1', 'partition': 0, 'offset': 0})
+    assert settled(link)['state'] == 'forwarding' and 'a' in values(centre)

@@ -288,6 +288,8 @@ void cnk_forward_tail_check_topic(cnk_forward *f);
 void cnk_forward_tail_check_end(cnk_forward *f);
 /* Returns whether the connection has ended on which the tail was last seen. */
 bool cnk_forward_tail_is_stale(const cnk_forward *f);
+/* Returns whether the target's topic has another id than the one that has lost the tail. */
+bool cnk_forward_tail_has_lost_topic(const cnk_forward *f);
 /* Returns whether a diverged target may have been repaired since its lost tail was last sought. */
 bool cnk_forward_tail_may_be_back(const cnk_forward *f);
 /* Fetches the lost tail's record, and revokes the loss if the target has it. */

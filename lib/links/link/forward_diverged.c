@@ -1,7 +1,8 @@
 /* Stops a partition whose target has lost records, and finds the offset from which to send them again (L18).
  *
  * A log loses only its end. So each partition of the target has all its records up to the last one with this partition's
- * origin, and the least of these offsets is safe. Owner: the partition's shard. */
+ * origin, and the least of these offsets is safe. That does not hold for a topic that was created again: it may have got
+ * records before its id was compared. Owner: the partition's shard. */
 #include <inttypes.h>
 
 #include "links/link/forward.h"
@@ -117,6 +118,8 @@ static void locate(cnk_forward *f) {
 
     if (!s->all_have_below || (f->target_count < 64 && written != UINT64_MAX && written >> f->target_count)) {
         f->search.obstacle = "a partition is missing there";
+    } else if (cnk_forward_tail_has_lost_topic(f)) {
+        f->search.obstacle = "the topic there was created again, and may have only the last records";
     } else if (has_found_namesake(f)) {
         f->search.obstacle = CNK_FORWARD_NAMESAKE;
     } else if (may_be_too_late(f)) {

@@ -191,6 +191,11 @@ void cnk_forward_tail_check_end(cnk_forward *f) { cnk_forward_ask_end(f, f->stat
 
 /* ---- a lost tail ---------------------------------------------------------------------------------------------------- */
 
+bool cnk_forward_tail_has_lost_topic(const cnk_forward *f) {
+    const cnk_forward_tail *tail = &f->state.annex.tail;
+    return tail->lost_end && tail->topic && tail->topic != cnk_forward_topic_hash(f, f->to);
+}
+
 /* A repair brings the topic's id back, or restarts the target. */
 bool cnk_forward_tail_may_be_back(const cnk_forward *f) {
     const cnk_forward_tail *tail = &f->state.annex.tail;
