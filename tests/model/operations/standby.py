@@ -590,7 +590,12 @@ def skip_stopped(s):
         time.sleep(0.5 * SLOWNESS)  # nothing shows that a view has gone on without its table
 
     for row in rows:  # another partition of its topic may have diverged, which no skip mends
-        link.ask('POST', '/skip', body={'topics': row['topic'], 'partition': row['partition']})
+        try:
+            link.ask('POST', '/skip', body={'topics': row['topic'], 'partition': row['partition']})
+        except Refused:  # the link may have noticed meanwhile that its source's topic is gone
+            now = {(r['topic'], r['partition']): r['state'] for r in link.status()['partitions']}
+            if now[row['topic'], row['partition']] not in ('gone', 'diverged'):
+                raise
 
 
 @operation('following', topic=TOPICS, undo=(False, True))
